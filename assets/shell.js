@@ -26,7 +26,12 @@ function open(button) {
 }
 
 // For a select, the value can also bring the options: { options, chosen }.
+// A { draft } never replaces what somebody has typed, so closing a dialog to look something up loses nothing.
 function fill(field, value) {
+  if (value?.draft !== undefined) {
+    if (!field.value || field.value === field.dataset.draft) field.value = field.dataset.draft = value.draft;
+    return;
+  }
   if (value?.options) field.replaceChildren(...value.options.map((option) => new Option(option)));
   field.value = value?.options ? value.chosen : value;
 }

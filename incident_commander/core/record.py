@@ -14,7 +14,10 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
   says that somebody else acknowledged in the assignee's name. `expired` has the route on which it expired.
 - `incident.handed_over`: `{to, before, reason}`, plus `scope`.
 - `incident.declared`: `{name, service, severity, text}`, with the person as actor; `responder.*`: ResponderRequest.
-- `incident.noted`: `{text}`; `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;
+- `role.set`: `{person, role}`; `call.set`: `{link}`. An empty text removes the role or the link.
+- `incident.noted`: `{text}`. A note that is an update also has `{update, channel, public, next_minutes}`, where
+  `update` is its ID. A later note with the same ID has `corrects`. `note.withdrawn`: `{update}`.
+- `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;
   `postmortem.edited`: `{markdown}`, where an empty string restores the generated text; hints and orders: see
   `manual.py`; `incident.edited` also has `detected_at` if the edited field is `start`;
   `report.edited`: `{report, markdown}`, which does the same for other reports, including installation-wide reports
@@ -42,7 +45,7 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
 - `cause.labelled`: CauseLabel; `label.withdrawn`: `{incident, by, reason}`. For an incident that is archived or from a
   backtest, these are events of the installation.
 - `action_item.requested`, `action_item.created`: `{id, text, url, tracker}`; `action_item.refused`: the same with
-  `reason`
+  `reason`; `action_item.set`: `{text, owner, due | null, state}`
 
 Events of the installation: `kill_switch.thrown`: KillSwitch; `trust.changed`: TrustChange;
 `backtest.confirmed`: Confirmation; `agents.reset`: `{by}`;

@@ -13,8 +13,9 @@ from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store import Database
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
 from incident_commander.incidents.people import action_items as module
-from incident_commander.incidents.people.action_items import ActionItem, ActionItems, list_action_items
+from incident_commander.incidents.people.action_items import ActionItems
 from incident_commander.incidents.postmortem import escape_markdown
+from incident_commander.incidents.postmortem.action_items import ActionItem, list_action_items
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.oncall.channels.trackers import create_issue_tracker
 

@@ -17,7 +17,7 @@ from incident_commander.core.store import Database, GroupingDecision, Relation, 
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.core.store.merges import find_successors
 from incident_commander.core.store.repositories.pins import copy_pins
-from incident_commander.core.store.responders import copy_requests
+from incident_commander.core.store.responders import copy_coordination, copy_requests
 
 from ..words.severity import UNSTATED
 from .correlation import CallPaths
@@ -407,6 +407,7 @@ async def _close(
 ) -> None:
     await unit.ties.remove(incident.id)
     await copy_pins(unit, incident.id, IncidentId(coded.successor))
+    await copy_coordination(unit, incident.id, IncidentId(coded.successor))
     if incident.ended_at is None:
         await copy_requests(unit, incident.id, IncidentId(coded.successor), by)
         await unit.incidents.update(incident.model_copy(update={"status": "closed", "ended_at": context.now}))

@@ -34,6 +34,7 @@ R = TypeVar("R", bound=Risk)
 
 _WRITTEN_BY_OTHERS = (
     "alert", "incident.declared", "incident.noted", "incident.edited", "hint.", "responder.", "report.edited",
+    "role.set", "call.set",
 )  # fmt: skip
 """The kinds of event that hold only the words of people and of monitoring tools."""
 _WITHOUT_QUOTATIONS = frozenset(("command", "gaps", "provenance", "usage", "labels", "action", "undo", "checks"))

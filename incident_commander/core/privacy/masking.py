@@ -69,7 +69,8 @@ def mask_payload(kind: EventKind, payload: JsonObject, identify: Identify) -> tu
     Addresses and phone numbers are masked only in events about alerts, because other events name responders by them.
     """
     # A written fix must keep its digest. It is refused instead if it has a secret.
-    if kind.startswith(_KINDS_OF_SETTINGS) or kind == "fix.written":
+    # The link to a call needs its passcode. Only people who are signed in can read it.
+    if kind.startswith(_KINDS_OF_SETTINGS) or kind in ("fix.written", "call.set"):
         return payload, {}
     if not kind.startswith(_KINDS_OF_ALERTS) or kind == "alert.acknowledged":
         return {name: mask_json(value, name) for name, value in payload.items()}, {}

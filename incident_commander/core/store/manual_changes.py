@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 from ..base import IncidentId, JsonObject
 from ..event import INSTALLATION, EventKind, NewEvent
 from ..incident import Incident
+from ..record import IncidentRecord
 from . import Unit
 
 
@@ -21,6 +22,11 @@ async def require_real_incident(unit: Unit, incident_id: IncidentId) -> Incident
     if not incident.traits.staffed:
         raise NotPossible(f"incident {incident_id!r} belongs to a demo run, which does not support this change")
     return incident
+
+
+async def load_real_record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
+    """Return a real incident with its events. Raises UnknownIncident or NotPossible."""
+    return IncidentRecord(await require_real_incident(unit, incident_id), await unit.ledger.of_incident(incident_id))
 
 
 async def require_open_real_incident(unit: Unit, incident_id: IncidentId) -> Incident:

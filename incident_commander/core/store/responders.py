@@ -1,6 +1,7 @@
 """Reads and records the requests for responders of an incident, which are stored in the ledger."""
 
 from ..base import IncidentId
+from ..event import EventKind
 from ..oncall.responders import EVENT_OF_STATE, RESPONDER_EVENTS, ResponderRequest, list_responder_requests
 from . import Unit
 from .manual_changes import record_manual_change
@@ -33,3 +34,12 @@ async def copy_requests(unit: Unit, source: IncidentId, target: IncidentId, acto
     for request in (await load_responder_requests(unit, source)).values():
         if request.name not in waiting:
             await record_request(unit, target, request, actor)
+
+
+async def copy_coordination(unit: Unit, source: IncidentId, target: IncidentId) -> None:
+    """Carry follow-ups over to the incident that another is merged into, and roles and the call unless it has some."""
+    kinds: tuple[EventKind, ...] = ("role.set", "call.set", "action_item.set")
+    own = {event.kind for event in await unit.ledger.of_incidents([target], kinds[:2])}
+    for event in await unit.ledger.of_incidents([source], kinds):
+        if event.kind not in own:
+            await record_manual_change(unit, target, event.kind, event.actor, event.payload)

@@ -6,7 +6,19 @@ other. It is only for display: the policy and the API's other fields use the ver
 
 from .building import STORY_EVENTS, build_message_story, build_story
 from .cause import select_cause_events
-from .model import IN_PROGRESS, Certainty, FixState, RemedyPlace, Story, StoryCause, StoryCheck, StoryFix, StoryStep
+from .model import (
+    IN_PROGRESS,
+    Certainty,
+    FixState,
+    RemedyPlace,
+    Story,
+    StoryCause,
+    StoryCheck,
+    StoryFix,
+    StoryStep,
+    StoryTeam,
+    StoryUpdate,
+)
 
 __all__ = [
     "IN_PROGRESS",
@@ -19,6 +31,8 @@ __all__ = [
     "StoryCheck",
     "StoryFix",
     "StoryStep",
+    "StoryTeam",
+    "StoryUpdate",
     "build_message_story",
     "build_story",
     "select_cause_events",

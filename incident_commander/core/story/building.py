@@ -13,14 +13,17 @@ from .fix_purpose import describe_fix_for_other_cause
 from .fix_run import find_newest_run
 from .model import Story
 from .next_step import choose_next_step
+from .team import TEAM_EVENTS, build_team
+from .updates import compute_next_update_time, list_updates, select_latest_updates
 
 STORY_EVENTS: tuple[EventKind, ...] = (
-    "incident.status_changed", "incident.released", "round.opened", "stage.finished",
+    "incident.status_changed", "round.opened", "stage.finished",
     "diagnosis.made", "model.started", "model.finished", "cause.labelled", "label.withdrawn",
     "plans.proposed", "plan.edited", "quorum.reached", "quorum.failed", "proposal.refused", "authorisation.decided",
     "approval.requested", "approval.answered", "order.given", "order.accepted", "checks.registered", "check.judged",
     "action.requested", "action.received", "action.refused", "action.unknown",
     "rollback.requested", "rollback.received", "rollback.refused", "rollback.unknown", "fix.reviewed",
+    *TEAM_EVENTS, "note.withdrawn",
 )  # fmt: skip
 """The only kinds of event that a story depends on, so a list of incidents need not load any others."""
 
@@ -45,10 +48,14 @@ def _build(whole: IncidentRecord, restate: Callable[[ModelOpinion], ModelOpinion
     cause = build_cause(record, run, restate)
     fix = build_fix(record, run, cause)
     cause = cause.updated({"disagreement": cause.disagreement or describe_fix_for_other_cause(record, fix)})
+    updates = list_updates(record.events)
     return Story(
         problem=incident.risk.what if incident.risk else incident.title,
         is_over=incident.ended_at is not None,
         cause=cause,
         fix=fix,
         next_step=choose_next_step(record, cause, fix),
+        team=build_team(record),
+        updates=select_latest_updates(updates),
+        next_update_at=compute_next_update_time(incident, updates),
     )

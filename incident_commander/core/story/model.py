@@ -1,5 +1,6 @@
 """Defines the story of an incident. Its texts contain untrusted input, such as names, and are not escaped."""
 
+import re
 from typing import Literal
 
 from ..base import Digest, ServiceName, UtcDatetime, Value
@@ -41,6 +42,7 @@ FIX_LABELS: dict[FixState, str] = {
 }
 IN_PROGRESS: tuple[FixState, ...] = ("approved", "running", "recovering", "undoing")
 """The states in which a fix is under way, and needs nothing from a person."""
+_HTTPS_URL = re.compile(r"https://[^\s/@\\<>]+(?:/[^\s<>]*)?", re.IGNORECASE)
 
 
 class StoryCause(Value):
@@ -120,11 +122,68 @@ class StoryStep(Value):
     text: str = ""
 
 
+class StoryMember(Value):
+    """A responder, with the role that they were given, if any."""
+
+    name: str
+    role: str = ""
+
+
+class StoryTeam(Value):
+    """The people who work on an incident.
+
+    Attributes:
+        lead: Who is in charge. It is empty if nobody is.
+        next_lead: The person to whom the lead is being handed over, until somebody acknowledges.
+        responders: Everybody else who has acknowledged or has answered a request, and everybody who has a role.
+        call: Where the responders meet, as a person wrote it. Only `call_url` may be shown as a link.
+    """
+
+    lead: str = ""
+    next_lead: str = ""
+    responders: tuple[StoryMember, ...] = ()
+    call: str = ""
+
+    @property
+    def call_url(self) -> str:
+        """The call's address if it is a single `https` URL, or else an empty string."""
+        return self.call if _HTTPS_URL.fullmatch(self.call) else ""
+
+
+class StoryUpdate(Value):
+    """A note that was sent to the responders.
+
+    Attributes:
+        by: Who wrote the present text.
+        at: When the update was first posted.
+        channel: The stakeholders' channel that also got it, if any.
+        public: Whether it was published on the status page.
+        next_minutes: How long after it the next update is due, or 0 if none is.
+    """
+
+    id: str
+    by: str
+    at: UtcDatetime
+    text: str
+    channel: str = ""
+    public: bool = False
+    next_minutes: int = 0
+    corrected_at: UtcDatetime | None = None
+
+
 class Story(Value):
-    """The one account of an incident. `problem` says what is broken."""
+    """The one account of an incident. `problem` says what is broken.
+
+    Attributes:
+        updates: The latest internal update and the latest public one, newest first.
+        next_update_at: When the next update is due. Only an open, critical incident that has had an update has one.
+    """
 
     problem: str = ""
     is_over: bool = False
     cause: StoryCause = StoryCause()
     fix: StoryFix = StoryFix()
     next_step: StoryStep = StoryStep()
+    team: StoryTeam = StoryTeam()
+    updates: tuple[StoryUpdate, ...] = ()
+    next_update_at: UtcDatetime | None = None

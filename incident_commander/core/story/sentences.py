@@ -4,11 +4,15 @@ from ..diagnosis.findings import Diagnosis
 from ..llm.opinion import ModelOpinion
 from ..record import IncidentRecord
 from ..texts.diagnosis_texts import format_evidence_sentence
+from ..texts.messages import format_shortened_list
 from ..texts.missing_data import describe_missing_data
 from ..texts.model_texts import format_opinion_phrase, list_opinion_notes
-from ..texts.wording import add_full_stop, join_sentences
+from ..texts.wording import add_full_stop, format_as_one_line, join_sentences
 from .cause import select_cause_events
 from .model import Story
+
+MAX_NAMED_RESPONDERS = 8
+MAX_UPDATE_CHARACTERS = 500
 
 
 def describe_cause(story: Story) -> str:
@@ -59,3 +63,27 @@ def list_evidence_lines(record: IncidentRecord, story: Story) -> tuple[str, ...]
 def find_cause_diagnosis(record: IncidentRecord, story: Story) -> Diagnosis | None:
     """Return the diagnosis that belongs to the story's cause. After a fix has worked, it is the one before the fix."""
     return (select_cause_events(record) if story.fix.state == "fixed" else record).diagnosis
+
+
+def describe_team(story: Story) -> str:
+    """Say who leads and who else responds. The result is empty for an incident that one person handles."""
+    team = story.team
+    if not (team.responders or team.next_lead or team.call or story.updates):
+        return ""
+    lead = f"Lead: {team.lead or 'nobody'}" + (f", handing over to {team.next_lead}" if team.next_lead else "")
+    members = [f"{member.name} ({member.role})" if member.role else member.name for member in team.responders]
+    return f"{lead}. Responders: {format_shortened_list(members, MAX_NAMED_RESPONDERS)}." if members else f"{lead}."
+
+
+def format_call_line(story: Story) -> str:
+    """Return a message's line with the link to the call, or an empty string if there is no call."""
+    return story.team.call and f"Call: {story.team.call}"
+
+
+def list_update_lines(story: Story) -> list[str]:
+    """Return a line for the latest internal update and one for the latest public update."""
+    return [
+        f"{'Public update' if update.public else 'Update'} by {update.by} at {update.at:%H:%M} UTC: "
+        f"{format_as_one_line(update.text, MAX_UPDATE_CHARACTERS)}"
+        for update in story.updates
+    ]

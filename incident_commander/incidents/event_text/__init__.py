@@ -16,6 +16,7 @@ from .decisions import describe_action_event, describe_vote_event
 from .incidents import describe_incident_event, is_closure, parse_closing_event
 from .installation import describe_installation_event
 from .investigation import describe_investigation_event, describe_learning_event
+from .people import describe_coordination_event
 
 __all__ = ["EventText", "Tone", "describe_ledger_event", "is_closure", "parse_closing_event"]
 
@@ -31,6 +32,7 @@ def describe_ledger_event(event: Event, plans: Sequence[Plan] = ()) -> EventText
     described = (
         _from_template(event)
         or describe_incident_event(event)
+        or describe_coordination_event(event)
         or describe_investigation_event(event)
         or describe_vote_event(event, plans)
         or describe_action_event(event, plans)

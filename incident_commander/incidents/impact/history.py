@@ -65,7 +65,7 @@ class StoredHistory:
 
     Attributes:
         revision: A number that changes whenever an event has changed any facts.
-        edits: A number that changes whenever a person has edited a postmortem.
+        edits: A number that changes whenever a person has changed a postmortem or a follow-up.
         share_read: The share of the ledger that the facts include, as of the last call of `catch_up`.
     """
 
@@ -200,10 +200,10 @@ class StoredHistory:
         self._changed |= touched & incidents.keys()
         self.revision += bool(events or rescoped)
         self._followed += sum(event.kind == "incident.opened" for event in events)
-        self.edits += any(event.kind == "postmortem.edited" for event in events)
+        self.edits += any(event.kind in ("postmortem.edited", "action_item.set") for event in events)
         with limit_logs_to(None):  # all readers share the facts
             await self._read_model_fixes([incidents[key] for key in touched if key in incidents])
-            await self._review({event.incident_id for event in events if event.kind in REVIEWED_AFTER})
+            await self._review([event for event in events if event.kind in REVIEWED_AFTER])
         self._read = last
         await asyncio.sleep(PAUSE_SECONDS)  # SQLite is read in the event loop
 
@@ -240,15 +240,18 @@ class StoredHistory:
             self.revision += with_fixes[incident_id].fixes != fixes
             with_fixes[incident_id].fixes = fixes
 
-    async def _review(self, incident_ids: Collection[IncidentId]) -> None:
-        """Update the cause, the fix and the follow-ups of those real incidents that have ended."""
-        known = (self.history.incidents.get(key) for key in incident_ids)
-        ended = {facts.id: facts for facts in known if facts and facts.ended_at and not facts.is_demo}
-        if not ended:
+    async def _review(self, events: Sequence[Milestone]) -> None:
+        """Update the cause, the fix and the follow-ups of the real incidents that have ended or have a follow-up."""
+        reviewed = {}
+        for event in events:
+            facts = self.history.incidents.get(event.incident_id)
+            if facts and not facts.is_demo and (facts.ended_at or event.kind.startswith("action_item.")):
+                reviewed[facts.id] = facts
+        if not reviewed:
             return
         async with self._database.read() as unit:
-            async for incident, _ in iterate_in_time_slices(await unit.paging.states(ended)):
-                ended[incident.id].review = await read_incident_review(unit, incident)
+            async for incident, _ in iterate_in_time_slices(await unit.paging.states(reviewed)):
+                reviewed[incident.id].review = await read_incident_review(unit, incident)
 
 
 def _list_archived(event: Milestone) -> Sequence[IncidentId]:

@@ -2,7 +2,7 @@
 
 import logging
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import date, datetime
 from typing import NamedTuple
 
 from incident_commander.core.diagnosis.findings import FaultKind
@@ -14,14 +14,16 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.story import STORY_EVENTS, Certainty, StoryCause, build_story
 
-from ..people.action_items import ACTION_ITEM_EVENTS, list_action_items
+from ..postmortem.action_items import ACTION_ITEM_EVENTS, list_action_items
 
 REVIEWED_AFTER: tuple[EventKind, ...] = (
     "incident.status_changed", "diagnosis.made", "model.finished", "cause.labelled", "label.withdrawn",
     *ACTION_ITEM_EVENTS,
 )  # fmt: skip
 """The kinds of event that can change the review of an incident that has ended."""
-_QUOTING: tuple[EventKind, ...] = ("diagnosis.made", "model.finished", "postmortem.written", "postmortem.edited")
+_QUOTING: tuple[EventKind, ...] = (
+    "diagnosis.made", "model.finished", "postmortem.written", "postmortem.edited", "action_item.set",
+)  # fmt: skip
 """The kinds of event from which a cause or a follow-up can repeat log lines or a model's words."""
 _log = logging.getLogger(__name__)
 
@@ -49,11 +51,13 @@ class ReviewedFollowUp(NamedTuple):
     text: str
     url: str
     is_restricted: bool
+    owner: str = ""
+    due: date | None = None
 
     @property
     def key(self) -> str:
         """A text that is the same for identical items of different incidents."""
-        return f"{self.id} {self.url} {self.is_restricted}"
+        return f"{self.id} {self.url} {self.is_restricted} {self.owner} {self.due or ''}".rstrip()
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +67,7 @@ class IncidentReview:
     Attributes:
         held_fix: The fix that ended the incident, if the checks showed that one did.
         follow_ups, done_follow_ups: The open and the ticked action items of the postmortem.
-        edited_at: When a person last edited the postmortem, which ticking an item also does.
+        edited_at: When a person last changed the postmortem or a follow-up.
     """
 
     cause: ReviewedCause | None = None
@@ -84,7 +88,7 @@ async def read_incident_review(unit: Unit, incident: Incident) -> IncidentReview
 
 
 def _build_review(record: IncidentRecord) -> IncidentReview:
-    story, edit = build_story(record), record.latest("postmortem.edited")
+    story, edit = build_story(record), record.latest("postmortem.edited", "action_item.set")
     if story.cause.certainty is None and edit is None and not list_action_items(record):
         return IncidentReview()
     concealed = _conceal(record)
@@ -102,7 +106,9 @@ def _list_follow_ups(
 ) -> tuple[ReviewedFollowUp, ...]:
     readable = {item.id for item in list_action_items(concealed, is_done=is_done)}
     items = list_action_items(record, is_done=is_done)
-    return tuple(ReviewedFollowUp(item.id, item.text, item.url, item.id not in readable) for item in items)
+    return tuple(
+        ReviewedFollowUp(item.id, item.text, item.url, item.id not in readable, item.owner, item.due) for item in items
+    )
 
 
 def _review_cause(cause: StoryCause, concealed: IncidentRecord) -> ReviewedCause | None:

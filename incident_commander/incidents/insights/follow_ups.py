@@ -1,11 +1,12 @@
-"""Lists the action items of postmortems. Identical items share a row, unless each has its own issue."""
+"""Lists the follow-ups of incidents. Identical ones share a row, unless their issues, owners or dates differ."""
 
-from collections.abc import Sequence
-from datetime import datetime, timedelta
+from collections.abc import Collection, Sequence
+from datetime import date, datetime, timedelta
 
 from ..impact.groups import FollowUpProfile, IncidentGroup, list_oldest_members
 from ..impact.review import ReviewedFollowUp
 from ..people.requests import MAX_INCIDENTS_PER_COMMAND
+from ..postmortem.action_items import describe_owner_and_date
 from .tallies import (
     INCIDENTS,
     IncidentTally,
@@ -20,21 +21,27 @@ from .tallies import (
 FollowUpGroup = IncidentGroup[FollowUpProfile]
 RESTRICTED = "This follow-up quotes logs or the model. Open the incident's postmortem to read it."
 AGE = InsightColumn("age", "Age", "days")
+OWNER = "Owner and date"
 MAX_DONE_AGE = timedelta(days=30)
 """How long after the last edit of a postmortem its done follow-ups are listed, so that a mistake can be corrected."""
 _MAX_NAMED_SUBJECTS = 2
 
 
-def compute_follow_ups_table(groups: Sequence[FollowUpGroup], now: datetime, *, may_read_all: bool) -> InsightTable:
-    """Return the open follow-ups. Those with an issue come first, and then those that the most incidents share.
+def compute_follow_ups_table(
+    groups: Sequence[FollowUpGroup], now: datetime, *, may_read_all: bool, owners: Collection[str] | None = None
+) -> InsightTable:
+    """Return the open follow-ups, by date. Then come those with an owner or an issue, and the most common ones.
 
     Args:
+        now: The present time in the reader's time zone.
+        owners: If given, only the follow-ups of these names are returned. They are in lower case.
         may_read_all: Whether the reader may see all log lines and a model's own words.
     """
     by_item = split_groups(groups, lambda group: group.profile.open)
-    rows = [_build_row(item, own, now, may_read_all) for item, own in by_item.items()]
-    rows.sort(key=lambda row: (not row.url, -(row.tallies[INCIDENTS.key].value or 0)))
-    return InsightTable("Follow-up", (INCIDENTS, AGE), rows, "From")
+    items = [item for item in by_item if owners is None or item.owner.casefold() in owners]
+    items.sort(key=lambda item: (item.due or date.max, not item.owner, not item.url, -sum_sizes(by_item[item])))
+    rows = [_build_row(item, by_item[item], now, may_read_all, now.date()) for item in items]
+    return InsightTable("Follow-up", (INCIDENTS, AGE), rows, "From", OWNER if any(row.remark for row in rows) else "")
 
 
 def compute_done_table(groups: Sequence[FollowUpGroup], now: datetime, *, may_read_all: bool) -> InsightTable:
@@ -52,7 +59,13 @@ def _is_recent(ticked_at: datetime | None, now: datetime) -> bool:
     return ticked_at is not None and now - ticked_at < MAX_DONE_AGE
 
 
-def _build_row(item: ReviewedFollowUp, groups: Sequence[FollowUpGroup], now: datetime, may_read_all: bool) -> TallyRow:
+def _build_row(
+    item: ReviewedFollowUp,
+    groups: Sequence[FollowUpGroup],
+    now: datetime,
+    may_read_all: bool,
+    today: date | None = None,
+) -> TallyRow:
     oldest = list_oldest_members(groups, MAX_INCIDENTS_PER_COMMAND)
     titles = list(dict.fromkeys(incident.title for incident in oldest))
     more = len(titles[_MAX_NAMED_SUBJECTS:]) + sum_sizes(groups) - len(oldest)
@@ -62,6 +75,7 @@ def _build_row(item: ReviewedFollowUp, groups: Sequence[FollowUpGroup], now: dat
         name=RESTRICTED if item.is_restricted and not may_read_all else item.text,
         detail=", ".join(titles[:_MAX_NAMED_SUBJECTS]) + (f" and {more} more" if more else ""),
         tallies={INCIDENTS.key: count_incidents(groups), AGE.key: IncidentTally(max(0, age.days))},
+        remark=describe_owner_and_date(item.owner, item.due, today),
         url=item.url,
         item=item.id,
         oldest=oldest,

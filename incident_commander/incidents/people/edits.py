@@ -1,11 +1,13 @@
 """Adds notes to incidents and edits real incidents. Each function raises UnknownIncident or NotPossible."""
 
-from incident_commander.core.base import IncidentId
+from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store import Database
+from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.manual_changes import (
     NotPossible,
+    load_real_record,
     record_manual_change,
     require_open_real_incident,
     require_real_incident,
@@ -14,7 +16,7 @@ from incident_commander.oncall.decisions.entitlement import Entitlement
 
 from ..postmortem import write_postmortem
 from ..stage_context import load_record
-from .requests import EditAsked, NoteAsked, PostmortemAsked, SnoozeAsked
+from .requests import EditAsked, PostmortemAsked, SnoozeAsked
 from .versions import POSTMORTEM, PUBLIC_POSTMORTEM, save_version
 
 
@@ -27,13 +29,13 @@ async def check_edit_permission(entitlement: Entitlement, incident_id: IncidentI
             await entitlement.to_snooze(incident_id)
 
 
-async def add_incident_note(database: Database, incident_id: IncidentId, by: str, asked: NoteAsked) -> None:
-    """Write a note on the timeline."""
-    async with database.write() as unit:
-        incident = await unit.incidents.get(incident_id)
-        # A simulated clock is not read here: the note takes the time of the last event.
-        at = (await unit.ledger.of_incident(incident_id))[-1].occurred_at if incident.clock == "simulated" else None
-        await record_manual_change(unit, incident_id, "incident.noted", by, {"text": asked.text}, simulated_at=at)
+async def record_note(unit: Unit, incident_id: IncidentId, by: str, payload: JsonObject) -> Incident:
+    """Write a note on the timeline, and return its incident."""
+    incident = await unit.incidents.get(incident_id)
+    # A simulated clock is not read here: the note takes the time of the last event.
+    at = (await unit.ledger.of_incident(incident_id))[-1].occurred_at if incident.clock == "simulated" else None
+    await record_manual_change(unit, incident_id, "incident.noted", by, payload, simulated_at=at)
+    return incident
 
 
 async def edit_incident(database: Database, incident_id: IncidentId, by: str, asked: EditAsked) -> None:
@@ -63,10 +65,7 @@ async def snooze_incident(database: Database, incident_id: IncidentId, by: str, 
 async def edit_postmortem(database: Database, incident_id: IncidentId, by: str, asked: PostmortemAsked) -> None:
     """Replace the postmortem. Earlier versions remain in the ledger."""
     async with database.write() as unit:
-        record = IncidentRecord(
-            await require_real_incident(unit, incident_id), await unit.ledger.of_incident(incident_id)
-        )
-        if not record.postmortem:
+        if not (await load_real_record(unit, incident_id)).postmortem:
             raise NotPossible("there is no postmortem yet; it is written when the incident ends")
         await save_version(unit, POSTMORTEM, by, asked, incident_id)
 

@@ -8,6 +8,7 @@ from incident_commander.core.fixes.plan import CheckOutcome, Receipt
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, build_message_story
 from incident_commander.core.story.sentences import describe_fix
+from incident_commander.core.story.updates import list_standing_notes
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.core.times import IncidentTimes, compute_incident_times
@@ -107,7 +108,7 @@ def _checks(outcomes: Sequence[CheckOutcome]) -> str:
 
 def _notes(record: IncidentRecord, times: IncidentTimes) -> Iterator[str]:
     """Yield the first note and the most recent notes."""
-    notes = record.of_kind("incident.noted")
+    notes = list_standing_notes(record.events)
     if not notes:
         return
     shown = notes if len(notes) <= _MAX_NOTES else (notes[0], *notes[1 - _MAX_NOTES :])

@@ -12,6 +12,7 @@ from incident_commander.core.texts.label_texts import describe_service_fault
 from incident_commander.core.times import compute_incident_times
 
 from ..event_text import parse_closing_event
+from .action_items import format_task_line, list_saved_items
 from .cause import format_missing_signals
 from .markdown import escape_markdown, escape_markdown_sentence
 
@@ -23,8 +24,10 @@ def write_follow_up_tasks(record: IncidentRecord, story: Story | None = None) ->
     that text.
     """
     cause = (story or build_message_story(record, may_quote=False)).cause
-    tasks = [escape_markdown(str(each.payload["text"]), 2000) for each in record.of_kind("action_item.created")]
-    return "\n".join(f"- [ ] {task}" for task in dict.fromkeys((*tasks, *_tasks(record, cause)))) or "There are none."
+    texts = [item.text for item in list_saved_items(record).values()]
+    texts += (str(event.payload["text"]) for event in record.of_kind("action_item.created"))
+    lines = (*map(format_task_line, texts), *(f"- [ ] {task}" for task in _tasks(record, cause)))
+    return "\n".join(dict.fromkeys(lines)) or "There are none."
 
 
 def _tasks(record: IncidentRecord, cause: StoryCause) -> Iterator[str]:

@@ -1,12 +1,14 @@
 """Builds the Slack messages for approval requests, escalated incidents and answers, and reads button presses."""
 
 import json
+import textwrap
 from collections.abc import Iterator, Sequence
 from typing import Literal
 
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
 from incident_commander.core.base import Digest, IncidentId, JsonObject
+from incident_commander.core.event import Event
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
 from incident_commander.core.llm.questions import Exchange
@@ -18,6 +20,8 @@ from incident_commander.core.story.sentences import (
     describe_cause,
     describe_fix,
     describe_model_words,
+    describe_team,
+    format_call_line,
     list_evidence_lines,
 )
 from incident_commander.core.texts import wording as text
@@ -33,6 +37,7 @@ from incident_commander.oncall.incident_text import (
     fits_a_message,
 )
 
+from ..event_text import describe_ledger_event
 from ..fixing.pending_approval import PendingApproval
 
 Pressed = Literal["approve", "approve_class", "deny", "take", "close"]
@@ -109,6 +114,7 @@ def build_approval_message(
         {"type": "header", "text": _plain(subject[:HEADER_CHARACTERS])},
         _link(page, asked.incident_id, asked.title, asked.severity),
         *(_section(f"*{name}*\n{escape_slack_text(told)}") for name, told in facts if told),
+        *_list_team_sections(story),
         _reason_field("deny" if asked.simulated else "deny or close"),
         {"type": "actions", "block_id": "answer", "elements": _buttons(asked)},
     ]
@@ -149,6 +155,7 @@ def build_escalation_message(
         {"type": "header", "text": _plain("Needs you")},
         _link(page, incident.id, incident.title, incident.severity),
         *_list_story_sections(record, story, opinion),
+        *_list_team_sections(story),
         _reason_field("close"),
         {
             "type": "actions",
@@ -175,6 +182,23 @@ def build_conclusion_message(record: IncidentRecord, story: Story, opinion: Mode
     incident, words = record.incident, describe_model_words(story, opinion, is_news=True)
     said = escape_slack_text(text.join_sentences(describe_cause(story), words, describe_cited_evidence(record, story)))
     return {"text": said, "blocks": [_section(said), _link(page, incident.id, incident.title, incident.severity)]}
+
+
+def build_coordination_message(incident: Incident, story: Story, event: Event, page: str) -> JsonObject:
+    """Build the message about an update, a handover, a role, the call or a follow-up. People's words are plain text."""
+    described = describe_ledger_event(event)
+    words = escape_slack_text("\n".join(filter(None, (described.title, described.detail))))
+    parts = textwrap.wrap(words, FIELD_CHARACTERS, replace_whitespace=False, break_on_hyphens=False)
+    blocks: list[JsonValue] = [
+        _link(page, incident.id, incident.title, incident.severity),
+        *map(_plain_section, parts),
+        *_list_team_sections(story),
+    ]
+    if event.kind == "incident.noted" and not event.payload["public"]:
+        blocks.append(
+            _section(f"<{build_incident_url(page, incident.id)}#latest-updates|Publish an update for customers>")
+        )
+    return {"text": escape_slack_text(f"{described.title}: {format_as_one_line(incident.title)}"), "blocks": blocks}
 
 
 def build_answer_message(exchange: Exchange, link: str) -> JsonObject:
@@ -340,6 +364,17 @@ def _list_story_sections(record: IncidentRecord, story: Story, opinion: ModelOpi
         yield _command(defect.command)
 
 
+def _list_team_sections(story: Story | None) -> Iterator[JsonValue]:
+    """Yield who works on an incident, and the call. Only an `https` address becomes a link."""
+    if story is None or not (team := describe_team(story)):
+        return
+    yield {"type": "context", "elements": [_build_bounded_field(team)]}
+    if url := story.team.call_url:
+        yield _section(f"<{escape_slack_text(url).replace('|', '%7C')}|Join the call>")
+    elif call := format_call_line(story):
+        yield {"type": "context", "elements": [_build_bounded_field(call)]}
+
+
 def _command(command: str) -> JsonValue:
     code = f"```{escape_slack_text(command)}```"
     return _section(code if fits_a_message(command) and len(code) <= FIELD_CHARACTERS else NO_COMMAND)
@@ -375,6 +410,10 @@ def _plain(written: str) -> JsonObject:
 
 def _build_bounded_field(written: str) -> JsonObject:
     return _plain(escape_slack_text(written)[:FIELD_CHARACTERS])
+
+
+def _plain_section(written: str) -> JsonValue:
+    return {"type": "section", "text": _plain(written)}
 
 
 def _section(written: str) -> JsonValue:

@@ -21,6 +21,7 @@ from incident_commander.oncall.incident_text import build_page_story, load_recen
 
 from ..fixing.pending_approval import PendingApproval
 from .conclusions import post_conclusions
+from .coordination import post_coordination
 from .escalations import Escalations
 from .message import build_approval_message, build_proposal_notice
 from .threads import link_thread
@@ -117,6 +118,7 @@ class SlackAsking:
             await self._ask(now)
             await self._escalations.post(now)
             await post_conclusions(self._database, self._slack, self._page, now, self._message_text)
+            await post_coordination(self._database, self._slack, self._page, now)
         except SlackRefused as refusal:
             self._wait_seconds = refusal.wait_seconds or min(max(2 * waited, self._pause_seconds), self._look_seconds)
             self._resume_at = time.monotonic() + self._wait_seconds

@@ -17,6 +17,7 @@ from incident_commander.core.oncall.notification import (
 from incident_commander.core.oncall.responders import ResponderRequest
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
+from incident_commander.core.story.sentences import format_call_line
 from incident_commander.core.texts.model_texts import prepare_opinion_for_message
 
 from ..incident_text import (
@@ -315,6 +316,7 @@ async def write_notifications(
             timeline_body="" if unquoted == sent else f"{unquoted}\n{_QUOTED_MODEL}",
             line=f"{format_incident_line(record, story, alerts, envelope.condition, said)} {summary}".strip(),
             link=link,
+            call="" if phase in ENDED else format_call_line(story),
             created_at=now,
             round=envelope.round,
             despite_trial_mode=envelope.is_requested,

@@ -15,7 +15,9 @@ from incident_commander.core.story.sentences import (
     describe_cause,
     describe_fix,
     describe_model_words,
+    describe_team,
     list_evidence_lines,
+    list_update_lines,
 )
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.fault_texts import get_fault_text
@@ -82,6 +84,7 @@ def format_incident_body(
     cause = _list_cause_lines(record, story, opinion, reports_model=reports_model)
     situation = (
         describe_assignment(record),
+        *list_update_lines(story),
         find_alert_text(record, sort_own_alerts_first(alerts, paged_for)),
         _part_of(record, paged_for),
         _since(record, now),
@@ -100,6 +103,7 @@ def format_incident_body(
         *_fix_lines(record, story),
         _withheld_detail(record),
         *(line for heading, names in (other_alerts or {}).items() for line in list_other_alert_lines(heading, names)),
+        describe_team(story),
         f"Incident: {page}",
         *(f"{name}: {link}" for name, link in list_annotation_links(alerts, paged_for)),
     )

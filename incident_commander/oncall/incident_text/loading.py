@@ -8,20 +8,19 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.story import STORY_EVENTS, Story, StoryStep, build_message_story
+from incident_commander.core.story.updates import NOTE_EVENTS
 
 log = logging.getLogger(__name__)
 
 MAX_EVENTS = 150
 """The events that one query reads. They cover about eight investigations, which is all that most incidents have."""
-_KINDS: tuple[EventKind, ...] = (
-    *STORY_EVENTS, "predictions.made", "incident.taken", "incident.released", "incident.handed_over",
-)  # fmt: skip
+_KINDS: tuple[EventKind, ...] = (*STORY_EVENTS, "predictions.made")
 """The events that the text of a message depends on."""
 _OF_EVERY_INVESTIGATION: tuple[EventKind, ...] = (
     "round.opened", "stage.finished", "diagnosis.made", "predictions.made", "plans.proposed", "quorum.reached",
     "quorum.failed", "authorisation.decided",
 )  # fmt: skip
-_LASTING = tuple(kind for kind in _KINDS if kind not in (*_OF_EVERY_INVESTIGATION, *OPTION_EVENTS))
+_LASTING = tuple(kind for kind in _KINDS if kind not in (*_OF_EVERY_INVESTIGATION, *OPTION_EVENTS, *NOTE_EVENTS))
 """The events that still matter many investigations later, such as a fix, a model's conclusion and a stated cause."""
 
 
@@ -31,6 +30,7 @@ async def load_recent_record(unit: Unit, incident: Incident) -> IncidentRecord:
     if len(events) == MAX_EVENTS:
         events += await unit.ledger.newest_of(incident.id, _LASTING, MAX_EVENTS)
         events += await unit.ledger.newest_of(incident.id, OPTION_EVENTS, MAX_EVENTS)
+        events += await unit.ledger.newest_of(incident.id, NOTE_EVENTS, MAX_EVENTS)
         events += await unit.ledger.newest_of(incident.id, ("diagnosis.made",), 1)
         if any(event.kind in ("action.requested", "approval.requested") for event in events):
             # These events identify their fix only by its digest.

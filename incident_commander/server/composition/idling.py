@@ -10,6 +10,7 @@ from incident_commander.core.store import Unit
 from incident_commander.core.store.drills import LATEST_DRILL, LATEST_SELF_TEST
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
 from incident_commander.core.store.upkeep.change_mark import ReadMark
+from incident_commander.incidents.coordination.reminders import list_due_reminders
 
 from .commander import Commander
 
@@ -116,11 +117,12 @@ async def _has_open_work(unit: Unit, *, leads: bool) -> bool:
 
 
 async def _has_deadline(unit: Unit, now: datetime, until: datetime) -> bool:
-    """Return whether a heartbeat will be overdue, an alert will expire or trial mode will end by `until`."""
+    """Return whether a heartbeat, an alert's expiry, the end of trial mode or an update will be due by `until`."""
     trial = await load_active_trial_mode(unit, now)
     return bool(
         (trial is not None and not trial.is_on(until))
         or await find_stopped_heartbeats(unit, until)
         or await unit.alerts.past_end(until)
+        or await list_due_reminders(unit, until)
         or await unit.paging.with_expired_alerts(until)
     )

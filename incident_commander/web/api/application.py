@@ -30,6 +30,7 @@ from .health import build_health_router
 from .incidents.action_items import build_action_items_router
 from .incidents.approvals import build_approvals_router
 from .incidents.assignment import build_assignment_router
+from .incidents.coordination import build_coordination_router
 from .incidents.declaring import build_declaring_router
 from .incidents.learning import build_learning_router
 from .incidents.manual import build_manual_router
@@ -110,6 +111,7 @@ def build_api(services: ApiServices) -> FastAPI:
         build_status_page_router(services.database, lambda: services.operations.status_file),
         build_regrouping_router(services),
         build_action_items_router(services),
+        build_coordination_router(services),
         build_approvals_router(services),
         build_slack_router(services),
         build_controls_router(services),

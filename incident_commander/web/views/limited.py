@@ -1,7 +1,7 @@
 """Redacts incident data for readers who have access to only some services, or who are not signed in.
 
 It hides the Kubernetes defects of other services, and the input that was sent to the model. From readers who are not
-signed in, it hides all text of a model that could read the diffs of files on hosts.
+signed in, it hides the link to the call, and all text of a model that could read the diffs of files on hosts.
 """
 
 from collections.abc import Sequence
@@ -32,6 +32,7 @@ Within = Sequence[str] | None
 J = TypeVar("J", bound=ServiceJudgement)
 
 SIGN_IN = "The model's output can quote configuration files, so it is shown only to people who are signed in."
+HIDDEN_CALL = "Sign in to see the link."
 
 
 def redact_record(record: IncidentRecord, within: Within, *, is_signed_in: bool = False) -> IncidentRecord:
@@ -65,7 +66,7 @@ def redact_events(events: Sequence[Event], within: Within, *, is_signed_in: bool
     """Redact event data that the reader is not allowed to see. A redacted event no longer matches its hash."""
     if within is not None or not is_signed_in:
         events = [_hide_written_fix(event) for event in events]
-    shown = events if is_signed_in else map(_without_diffs, events)
+    shown = events if is_signed_in else (_hide_call(_without_diffs(event)) for event in events)
     return tuple(shown) if within is None else tuple(_event(each, within) for each in shown)
 
 
@@ -90,6 +91,12 @@ def redact_diagnosis(diagnosis: Diagnosis, within: Within) -> Diagnosis:
 
 def _hide_written_fix(event: Event) -> Event:
     return event.updated({"payload": conceal_model_text(event)}) if event.kind in WRITTEN_FIX_EVENTS else event
+
+
+def _hide_call(event: Event) -> Event:
+    """Hide the link to a call, with which anybody could join it."""
+    has_link = event.kind == "call.set" and event.payload["link"]
+    return event.updated({"payload": {"link": HIDDEN_CALL}}) if has_link else event
 
 
 def _without_diffs(event: Event) -> Event:

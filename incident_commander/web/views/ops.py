@@ -8,7 +8,6 @@ from typing import Annotated
 
 from incident_commander.core.base import Value
 from incident_commander.core.health import HealthRow
-from incident_commander.incidents.people.action_items import ActionItem
 
 from .ai import AiView
 from .backtest import BacktestReportView, BacktestView
@@ -32,6 +31,7 @@ from .incident.stages import StageRow
 from .incident.timeline import TimelineRow
 from .insights.listing import CountedIncidentsView
 from .insights.overview import InsightTablesView
+from .insights.tables import InsightRowView
 from .investigate.citations import OpenedCitation
 from .investigate.clues import ClueRow
 from .investigate.source_query import SourceQueryView
@@ -50,6 +50,7 @@ from .operator import (
 )
 from .pages.attention import News
 from .pages.demo import RecentDemoView
+from .pages.incident.coordination import CoordinationView
 from .pages.incident.fix_card import FixCard, FixOption
 from .pages.incident.overview import IncidentOverview
 from .pages.incident.remedies import Remedy
@@ -183,6 +184,7 @@ class OpsView(Value):
     groups: tuple[IncidentGroupRow, ...] = ()
     sections: tuple[SectionRow, ...] = ()
     incidents: tuple[IncidentSummaryRow, ...] = ()
+    own_follow_ups: tuple[InsightRowView, ...] = ()
     risk_list: RiskListView = RiskListView()
     risks: tuple[RiskRow, ...] = ()
     folded_risks: tuple[RiskRow, ...] = ()
@@ -225,6 +227,7 @@ class OpsView(Value):
     head: IncidentSummaryRow = IncidentSummaryRow()
     about: AboutView = AboutView()
     responders: RespondersView = RespondersView()
+    coordination: CoordinationView = CoordinationView()
     approvals: tuple[FixOption, ...] = ()
     held_steps: tuple[str, ...] = ()
     withheld: tuple[WithheldRow, ...] = ()
@@ -263,7 +266,6 @@ class OpsView(Value):
     gaps: tuple[GapRow, ...] = ()
     insights: InsightsView = InsightsView()
     postmortem: PostmortemView = PostmortemView()
-    action_items: Annotated[tuple[ActionItem, ...], VERBATIM] = ()
     tracker: str = ""
 
     def __or__(self, other: "OpsView") -> "OpsView":

@@ -9,8 +9,7 @@ from incident_commander.core.store.migrations import downgrade_schema, upgrade_s
 from incident_commander.core.store.repositories.alerts import MAX_LATEST_COPIES
 from incident_commander.core.store.repositories.incident_list import Filters, ListingMoment
 from incident_commander.incidents.follow_up import note_missing_postmortems
-from incident_commander.incidents.people.edits import add_incident_note
-from incident_commander.incidents.people.requests import NoteAsked
+from incident_commander.incidents.people.edits import record_note
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.ended_matches import EndedMatchesCache
 from incident_commander.web.views.pages.incident_list import build_incident_list
@@ -96,7 +95,8 @@ async def test_a_cached_search_follows_incidents_that_end_get_a_note_reopen_and_
     async with database.write() as unit:
         await unit.incidents.update(incident("a", services=("cart",), **ENDED))
     assert await search() == {"a": "over"}
-    await add_incident_note(database, "b", "Ada", NoteAsked(text="The cart was affected too."))
+    async with database.write() as unit:
+        await record_note(unit, "b", "Ada", {"text": "The cart was affected too."})
     assert await search() == {"a": "over", "b": "over"}
     assert await search(within=("cart",)) == {"a": "over"}
     async with database.write() as unit:

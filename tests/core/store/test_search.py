@@ -14,8 +14,7 @@ from incident_commander.core.store.search import finding
 from incident_commander.core.store.search.index import TEXTS
 from incident_commander.core.store.search.words import build_index_text, build_search_terms, hash_label
 from incident_commander.core.store.upkeep.dump import dump_database, load_database_dump
-from incident_commander.incidents.people.edits import add_incident_note
-from incident_commander.incidents.people.requests import NoteAsked
+from incident_commander.incidents.people.edits import record_note
 
 from .databases import NOON, Home, alert, connected, incident, opened, url_of
 
@@ -51,7 +50,8 @@ async def database(database):
         for name, fields in ALERTS.items():
             await unit.incidents.add(incident(name, title="Zürich" if name == "pods" else "Outage", services=(name,)))
             await unit.alerts.save(alert(name).updated(fields), name)
-    await add_incident_note(database, "queue", "Ada", NoteAsked(text="See INC-4812, and try pool_size=20."))
+    async with database.write() as unit:
+        await record_note(unit, "queue", "Ada", {"text": "See INC-4812, and try pool_size=20."})
     return database
 
 

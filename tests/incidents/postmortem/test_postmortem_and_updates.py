@@ -9,8 +9,8 @@ from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.fixes.agents.resolution import propose_plans
 from incident_commander.fixes.catalogue import load_catalogue
-from incident_commander.incidents.people.action_items import _short_hash, list_action_items
 from incident_commander.incidents.postmortem import write_postmortem
+from incident_commander.incidents.postmortem.action_items import compute_short_hash, list_action_items
 from incident_commander.incidents.updates import draft_update
 from tests.fixes.agents.shop import CHECKOUT, NOW, OVERLOADED, SEARCH, causes, incident
 from tests.fixes.consensus.ballot_box import KEYS
@@ -148,7 +148,7 @@ def test_of_what_the_ledger_does_not_tell_the_postmortem_says_so() -> None:
 
 def test_an_action_item_with_an_issue_keeps_its_text_when_the_postmortem_is_written_again() -> None:
     ledger, item = resolved(), "Fix the overload of search_api <now>"
-    ledger.write("action_item.created", {"id": _short_hash(item), "text": item, "url": "https://example.com/1"})
+    ledger.write("action_item.created", {"id": compute_short_hash(item), "text": item, "url": "https://example.com/1"})
     ledger.write("postmortem.written", {"markdown": write_postmortem(incident(status="resolved"), ledger.events)})
     first, *_ = list_action_items(IncidentRecord(incident(), tuple(ledger.events)))
     assert (first.text, first.url) == (item, "https://example.com/1")

@@ -94,7 +94,7 @@ _BETWEEN = union_all(
         "impact.assessed", "costs.set", "incidents.archived", "alert.grouped", "alert.resent", "alert.moved",
         "alert.acknowledged", "incident.taken", "order.accepted", "action.received",
     ),
-    _of_kinds("postmortem.edited", "action_item.created", "diagnosis.made", payload=False),
+    _of_kinds("postmortem.edited", "action_item.created", "action_item.set", "diagnosis.made", payload=False),
     _of_kinds("update.published", where=(_EVENT.clock == "wall") & _IS_FOR_ON_CALL),
     _of_kinds("alert.resolved", "alert.expired", where=_EVENT.actor == "ingest"),
     _of_kinds("alert.resolved", "alert.expired", payload=False, where=_EVENT.actor != "ingest"),

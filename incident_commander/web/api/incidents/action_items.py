@@ -1,17 +1,21 @@
-"""Routes for the action items of a postmortem."""
+"""Routes for an incident's action items, which the pages call follow-ups."""
 
 from typing import Annotated
 
-from fastapi import APIRouter, Path
+from fastapi import Path
 from pydantic import BaseModel
 
-from incident_commander.core.base import IncidentId
-from incident_commander.incidents.people.action_items import ActionItem, list_action_items
+from incident_commander.core.base import IncidentId, Value
+from incident_commander.incidents.coordination.follow_ups import add_follow_up, mark_follow_up
+from incident_commander.incidents.coordination.requests import FollowUpAsked
+from incident_commander.incidents.postmortem.action_items import ActionItem, ItemState, list_action_items
 from incident_commander.incidents.stage_context import load_record
 
+from ..alerts.body import JsonBodyRouter
 from ..operators import GUARDED, NO_INCIDENT, Acting
-from ..problems import Problem
 from ..services import ApiServices
+from .assignment import find_known_person
+from .people import REFUSALS
 from .routes import IncidentKey
 
 
@@ -22,29 +26,44 @@ class ActionItemList(BaseModel):
     action_items: tuple[ActionItem, ...]
 
 
-def build_action_items_router(services: ApiServices) -> APIRouter:
+class ItemStateAsked(Value):
+    """The new state of an action item."""
+
+    state: ItemState
+
+
+def build_action_items_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes under `/api/incidents/{id}/action-items`."""
-    router = APIRouter(
+    router = JsonBodyRouter(
         prefix="/api/incidents/{incident_id}/action-items",
         tags=["incidents"],
         responses={**NO_INCIDENT, 422: GUARDED[422]},
     )
 
-    @router.get("", summary="The open action items of the postmortem")
+    @router.get("", summary="List the open action items")
     async def listed(incident_id: IncidentKey) -> ActionItemList:
         record = await load_record(services.database, IncidentId(incident_id))
         return ActionItemList(tracker=services.operations.action_items.tracker, action_items=list_action_items(record))
 
+    @router.post("", summary="Add an action item, or give one an owner and a date", responses=REFUSALS)
+    async def add(incident_id: IncidentKey, asked: FollowUpAsked, operator: Acting) -> ActionItemList:
+        key = IncidentId(incident_id)
+        owner = asked.owner and await find_known_person(services, "owner", asked.owner, key, operator)
+        notifications = services.operations.notifications
+        await add_follow_up(services.database, notifications, key, operator.name, asked.updated({"owner": owner}))
+        return await listed(incident_id)
+
+    @router.post("/{item_id}", summary="Complete, reopen or remove an action item", responses=REFUSALS)
+    async def mark(
+        incident_id: IncidentKey, item_id: Annotated[str, Path(max_length=64)], asked: ItemStateAsked, operator: Acting
+    ) -> ActionItemList:
+        await mark_follow_up(services.database, IncidentId(incident_id), item_id, operator.name, asked.state)
+        return await listed(incident_id)
+
     @router.post(
         "/{item_id}/issue",
         summary="Create a GitHub or Jira issue for an action item, unless one exists",
-        responses={
-            **GUARDED,
-            409: {
-                "model": Problem,
-                "description": "The incident's current state does not allow this. See the error for details.",
-            },
-        },
+        responses=REFUSALS,
     )
     async def create(
         incident_id: IncidentKey,

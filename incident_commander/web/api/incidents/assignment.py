@@ -83,17 +83,21 @@ class Taken(BaseModel):
     answered: bool = Field(default=False, exclude_if=lambda answered: not answered)
 
 
+async def find_known_person(
+    services: ApiServices, field: str, name: str, incident_id: IncidentId, operator: Operator
+) -> str:
+    """Return the canonical spelling of the name in a field of a request. Raises Refused if nobody has it."""
+    try:
+        return await services.operations.assignees.find(name, incident_id, operator.name)
+    except UnknownPerson as error:
+        raise Refused(422, field, name, str(error), "correct the name, or invite this person first") from error
+
+
 def build_assignment_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes `POST /api/incidents/{incident_id}/take`, `/hand-over` and `/release`."""
     router = JsonBodyRouter(tags=["incidents"])
 
     database, routing = services.database, services.routing
-
-    async def person(field: str, name: str, incident_id: IncidentId, operator: Operator) -> str:
-        try:
-            return await services.operations.assignees.find(name, incident_id, operator.name)
-        except UnknownPerson as error:
-            raise Refused(422, field, name, str(error), "correct the name, or invite this person first") from error
 
     async def share(
         incident_id: IncidentId, name: str, operator: Operator, all_teams: bool | None, *, is_person: bool
@@ -116,7 +120,7 @@ def build_assignment_router(services: ApiServices) -> JsonBodyRouter:
     )
     async def take_incident(incident_id: IncidentKey, asked: TakeAsked, operator: Acting) -> Taken:
         key = IncidentId(incident_id)
-        by = await person("by", asked.by or operator.name, key, operator)
+        by = await find_known_person(services, "by", asked.by or operator.name, key, operator)
         own = await share(key, by, operator, asked.all_teams, is_person=operator.has_account)
         own = await _with_answers(services, key, own, operator, takes_over=bool(asked.all_teams) or by != operator.name)
         try:
@@ -132,7 +136,7 @@ def build_assignment_router(services: ApiServices) -> JsonBodyRouter:
     )
     async def hand_over_incident(incident_id: IncidentKey, asked: HandOverAsked, operator: Acting) -> Taken:
         key = IncidentId(incident_id)
-        to = await person("to", asked.to, key, operator)
+        to = await find_known_person(services, "to", asked.to, key, operator)
         own = await share(key, operator.name, operator, asked.all_teams, is_person=True)
         try:
             await record_handover(database, routing, key, to, operator.name, asked.reason, share=own)

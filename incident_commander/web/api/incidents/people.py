@@ -1,4 +1,4 @@
-"""Routes for notes, corrections, snoozing, hints, orders, postmortems and silences."""
+"""Routes for corrections, snoozing, hints, orders, postmortems and silences."""
 
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
@@ -68,7 +68,6 @@ def build_people_router(services: ApiServices) -> JsonBodyRouter:
             async with database.read() as unit:
                 return await unit.incidents.get(IncidentId(incident_id))
 
-    add("notes", requests.NoteAsked, edits.add_incident_note)
     add("edit", requests.EditAsked, edits.edit_incident)
     add("snooze", requests.SnoozeAsked, edits.snooze_incident)
     add("hints", requests.HintAsked, record_hint)

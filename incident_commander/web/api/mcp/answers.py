@@ -7,6 +7,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.llm.investigation import Conclusion, SuggestedCause
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, build_story
+from incident_commander.core.story.updates import list_standing_notes
 from incident_commander.core.telemetry import Gap
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import describe_changed_metric, describe_failing_service
@@ -116,7 +117,7 @@ def build_incident_explanation(record: IncidentRecord, figure: PostmortemFigure 
         plans=[f"{text.describe_plan(plan)}: {describe_plan_reason(plan, record.diagnosis)}" for plan in record.plans],
         chosen_plan=text.describe_plan(record.chosen) if record.chosen else "",
         actions_taken=[text.describe_action(action) for action in record.actions_taken],
-        notes=[f"{event.actor}: {event.payload['text']}" for event in record.of_kind("incident.noted")[-_NOTES:]],
+        notes=[f"{event.actor}: {event.payload['text']}" for event in list_standing_notes(record.events)[-_NOTES:]],
         postmortem=read_stored_postmortem(record, figure),
         suggested_by_the_model=standing.suggestions if standing else (),
         model_headline=format_model_headline(opinion),

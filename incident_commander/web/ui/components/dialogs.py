@@ -7,6 +7,9 @@ import reflex as rx
 
 from .panels import render_event_button
 
+OPEN_ON_TOP = "document.querySelector('dialog[open]') && document.querySelector('[data-dialog={}]')?.showModal()"
+"""The script that opens a named dialog on top of another one, unless the person has cancelled that one meanwhile."""
+
 
 def render_dialog(name: str, title: str, *children: rx.Component, kind: str = "", **attributes: object) -> rx.Component:
     """Render a modal dialog. A dialog of the kind `menu` closes when anything in it is clicked."""
@@ -26,7 +29,7 @@ def render_dialog(name: str, title: str, *children: rx.Component, kind: str = ""
 
 def render_dialog_button(
     label: rx.Component | rx.Var[str] | str,
-    name: str,
+    name: rx.Var[str] | str,
     style: rx.Var[str] | str = "secondary",
     on_click: object = None,
     /,

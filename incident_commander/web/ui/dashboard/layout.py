@@ -7,6 +7,7 @@ from incident_commander.web.views.pages.risks import RISKS_TAB
 
 from ..components.browser import WallSwitch
 from ..components.icons import render_icon
+from ..ops.coordination.follow_ups import render_own_follow_ups
 from ..ops.declaring import render_declare_button
 from ..ops.demo import render_demo_button, render_demo_panel
 from ..ops.incident_list import render_incident_list
@@ -23,7 +24,9 @@ def render_dashboard() -> rx.Component:
     is_risks_tab = LiveState.risk_list.is_tab
     listed = rx.cond(is_risks_tab, rx.fragment(), render_incident_list(PATHS["list"], _first_choices()))
     return rx.el.div(
-        rx.el.div(listed, render_risks(), class_name="dashboard-main", data_risks_tab=is_risks_tab),
+        rx.el.div(
+            listed, render_own_follow_ups(), render_risks(), class_name="dashboard-main", data_risks_tab=is_risks_tab
+        ),
         render_agent_cards(render_dashboard_vote()),
         rx.el.div(render_demo_panel(), class_name="dashboard-demo"),
         render_figures_strip(),

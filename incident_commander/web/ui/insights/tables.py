@@ -90,8 +90,8 @@ def _causes() -> rx.Component:
 
 def _follow_ups() -> rx.Component:
     table, done = LiveState.insight_tables.follow_ups, LiveState.insight_tables.done_follow_ups
-    nothing = render_empty_state("The postmortems have no open action items.")
-    note = "These are the action items of all postmortems, in any period. Closing an issue does not mark one as done."
+    nothing = render_empty_state("There are no open follow-ups.")
+    note = "These are the follow-ups of all incidents, in any period. Closing an issue does not mark one as done."
     complete = partial(_actions, "complete-item", rx.fragment(render_icon("check"), "Mark done"))
     reopen = partial(_actions, "reopen-item", rx.fragment("Reopen"))
     recent = render_expandable("Recently done", _table(done, last=_LastColumn("Actions", reopen)), id="done-follow-ups")
@@ -99,7 +99,7 @@ def _follow_ups() -> rx.Component:
         "Open follow-ups",
         "follow-ups",
         table,
-        _table(table, nothing, _LastColumn("Actions", complete), note),
+        _table(table, nothing, _LastColumn("Owner and date", complete), note),
         rx.cond(done.rows, recent),
     )
 
@@ -164,4 +164,5 @@ def _actions(name: str, label: rx.Component, row: InsightRowView) -> rx.Componen
         render_dialog_button(label, "operator", "secondary"),
     )
     issue = rx.cond(row.url != "", rx.el.a("Open the issue", href=row.url, target="_blank", rel="noreferrer"))
-    return rx.el.td(rx.el.div(button, issue, class_name="buttons"), class_name="remark")
+    terms = rx.cond(row.remark != "", rx.el.p(row.remark))
+    return rx.el.td(terms, rx.el.div(button, issue, class_name="buttons"), class_name="remark")

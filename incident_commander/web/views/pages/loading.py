@@ -13,12 +13,12 @@ from incident_commander.core.privacy.log_access import LogAccess, get_current_lo
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.repositories.incident_list import GROUPS, Filters
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.story import build_story
 from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.demo.replay.recording import UnreadableRecording
 from incident_commander.fixes.policy.kill_switch import read_kill_switch
 from incident_commander.incidents.backtest.folder import UnknownBacktest
 from incident_commander.incidents.learning.remembered_fixes import list_remembered_fixes
-from incident_commander.incidents.people.action_items import list_action_items
 from incident_commander.oncall.predictions.upcoming import describe_held_steps
 from incident_commander.oncall.silenced import check_legacy_silence
 from incident_commander.oncall.silences import list_silences, read_silences_at
@@ -30,6 +30,7 @@ from ..dashboard.loading import Dashboard
 from ..dashboard.people import find_viewer_responder
 from ..incident.insights import build_insights_view
 from ..incident.learning import build_learning_view
+from ..insights.follow_ups import load_own_follow_ups
 from ..insights.loading import load_insights_page
 from ..investigate.clues import build_clue_rows
 from ..investigate.selection import InvestigateSelection
@@ -54,6 +55,7 @@ from .demo import build_demo_views
 from .ended_matches import EndedMatchesCache
 from .held_pages import HeldPages
 from .hidden import describe_hidden
+from .incident.coordination import build_coordination_view
 from .incident.data import IncidentData
 from .incident.fix_card import build_fix_options
 from .incident.page import build_incident_header
@@ -131,7 +133,11 @@ class Pages:
                     return view | await self._demo(address.within)
                 listing, rows, folded = await self.risks.views(self.operations, address, datetime.now(UTC))
                 return view | OpsView(
-                    risk_list=listing, risks=rows, folded_risks=folded, hidden_notice=describe_hidden(address)
+                    risk_list=listing,
+                    risks=rows,
+                    folded_risks=folded,
+                    hidden_notice=describe_hidden(address),
+                    own_follow_ups=await load_own_follow_ups(self.operations, address, mine.names) if mine else (),
                 )
             case "incident":
                 return OpsView(tab=address.tab) | await self._incident(address)
@@ -218,12 +224,19 @@ class Pages:
         asked = await operations.approvals.of_incident(incident)
         view = OpsView(
             missing="",
+            tracker=operations.action_items.tracker,
             approvals=build_fix_options(data.record, asked),
             held_steps=await self._list_held_steps(data, address),
             hidden_notice="" if incident.traits.simulated else describe_hidden(address),
             responders=build_responders_view(
                 data.record, operations.notifications.routing, is_signed_in=address.is_signed_in
             ),
+        )
+        routing = operations.notifications.routing if address.is_signed_in else None
+        view |= OpsView(
+            coordination=build_coordination_view(
+                data.record, build_story(data.record), routing, operations.status_file, datetime.now(UTC)
+            )
         )
         if data.summary is not None:
             view |= OpsView(clues=build_clue_rows(data.summary, InvestigateSelection.of(address)))
@@ -236,8 +249,6 @@ class Pages:
                 postmortem=build_postmortem_view(
                     data.record, data.snapshot, address, self.operations.status_file, pins
                 ),
-                action_items=list_action_items(data.record),
-                tracker=operations.action_items.tracker,
             )
         view |= build_incident_header(data, datetime.now(UTC), operations.manual.silence)
         view |= build_selected_tab(data, address, operations.rule, pins)

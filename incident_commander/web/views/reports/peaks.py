@@ -8,6 +8,7 @@ import re
 
 from incident_commander.core.record import IncidentRecord
 from incident_commander.incidents.postmortem import escape_markdown
+from incident_commander.incidents.postmortem.action_items import add_saved_items
 
 from .figure import PostmortemFigure
 
@@ -36,9 +37,10 @@ def apply_plotted_peak(markdown: str, figure: PostmortemFigure | None) -> str:
 
 
 def read_stored_postmortem(record: IncidentRecord, figure: PostmortemFigure | None) -> str:
-    """Return the newest stored postmortem, or an empty string. A person's version is returned as they wrote it."""
+    """Return the newest stored postmortem, or an empty string. It has the owners and dates of the follow-ups."""
     edited = record.latest("postmortem.edited")
-    return record.postmortem if edited and edited.payload["markdown"] else apply_plotted_peak(record.postmortem, figure)
+    is_edited = edited is not None and edited.payload["markdown"]
+    return add_saved_items(record.postmortem if is_edited else apply_plotted_peak(record.postmortem, figure), record)
 
 
 def _ends_with_metric(line: str, metric: str) -> bool:

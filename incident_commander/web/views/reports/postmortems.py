@@ -19,6 +19,7 @@ from incident_commander.incidents.people.versions import (
     get_version_text,
 )
 from incident_commander.incidents.postmortem import add_model_title, write_postmortem
+from incident_commander.incidents.postmortem.action_items import add_saved_items
 from incident_commander.incidents.postmortem.markdown import insert_notice
 from incident_commander.incidents.postmortem.revising import write_revision_notice
 from incident_commander.incidents.stage_context import load_record
@@ -41,7 +42,7 @@ class PostmortemVersion:
     Attributes:
         source: The text to edit.
         markdown: The text to read: `source`, with a notice if the incident is open. An internal postmortem also has
-            the model's title and the pins, which are never stored in it.
+            the model's title, the pins and the owners of follow-ups, which are never stored in it.
     """
 
     source: str
@@ -78,8 +79,10 @@ def load_postmortem(
     source = get_version_text(generated, versions, number)
     shown = source
     if audience == "internal":
-        notice = write_revision_notice(record) if number in (None, len(versions)) else ""
-        shown = add_pins_to_postmortem(add_model_title(insert_notice(source, notice), record), pins)
+        is_newest = number in (None, len(versions))
+        notice = write_revision_notice(record) if is_newest else ""
+        current = add_saved_items(source, record) if is_newest else source
+        shown = add_pins_to_postmortem(add_model_title(insert_notice(current, notice), record), pins)
     shown = add_open_incident_notice(shown) if is_open else shown
     return PostmortemVersion(source, shown, len(versions) if number is None else number, versions)
 

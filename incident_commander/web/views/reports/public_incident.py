@@ -1,4 +1,4 @@
-"""Builds the public view of an incident. It never contains text from alerts, logs or people."""
+"""Builds the public view of an incident. Its only free text is that of the updates that people published."""
 
 import hashlib
 from collections.abc import Sequence
@@ -9,6 +9,7 @@ from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.event import Event, EventKind
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story.updates import NOTE_EVENTS, list_updates
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import START_KINDS, compute_incident_times
 from incident_commander.incidents.impact.facts import classify_ending
@@ -16,10 +17,16 @@ from incident_commander.incidents.impact.facts import classify_ending
 Level = Literal["disrupted", "degraded"]
 Step = Literal["investigating", "monitoring", "continuing", "resolved", "recurred"]
 
-READ: tuple[EventKind, ...] = ("incident.status_changed", "action.received", "rollback.requested", *START_KINDS)
+READ: tuple[EventKind, ...] = (
+    "incident.status_changed",
+    "action.received",
+    "rollback.requested",
+    *START_KINDS,
+    *NOTE_EVENTS,
+)
 """The kinds of event that `build_public_incident` reads."""
 STEP_WORDS: dict[Step, tuple[str, str]] = {
-    "investigating": ("Investigating", "Our monitoring reported a problem, and we began to investigate."),
+    "investigating": ("Investigating", "We became aware of a problem, and began to investigate."),
     "monitoring": ("Monitoring", "We applied a fix and began to monitor the result."),
     "continuing": ("Investigating", "The fix did not solve the problem, and we continued to investigate."),
     "resolved": ("Resolved", "The incident is resolved."),
@@ -34,6 +41,14 @@ class PublicUpdate(Value):
 
     at: UtcDatetime
     step: Step
+
+
+class PublicMessage(Value):
+    """An update that a person wrote for customers. Its author is not public."""
+
+    at: UtcDatetime
+    text: str
+    corrected_at: UtcDatetime | None = None
 
 
 class OpenPeriod(Value):
@@ -57,6 +72,7 @@ class PublicIncident(Value):
     level: Level
     spans: tuple[OpenPeriod, ...]
     updates: tuple[PublicUpdate, ...]
+    messages: tuple[PublicMessage, ...] = ()
 
     @property
     def title(self) -> str:
@@ -87,7 +103,7 @@ class PublicIncident(Value):
 
 
 def build_public_incident(record: IncidentRecord, components: tuple[str, ...]) -> PublicIncident:
-    """Return the public view of an incident. The view contains only the incident's times and level of impact."""
+    """Return the public view of an incident. It has only its times, its level of impact and its public updates."""
     incident = record.incident
     spans: list[OpenPeriod] = []
     start: datetime | None = compute_incident_times(record).started_at
@@ -118,6 +134,11 @@ def build_public_incident(record: IncidentRecord, components: tuple[str, ...]) -
         level="disrupted" if incident.severity == "critical" else "degraded",
         spans=tuple(spans),
         updates=tuple(updates),
+        messages=tuple(
+            PublicMessage(at=update.at, text=update.text, corrected_at=update.corrected_at)
+            for update in reversed(list_updates(record.events))
+            if update.public
+        ),
     )
 
 

@@ -1,14 +1,17 @@
-"""Drafts the postmortem for customers. The draft uses only the public view of the incident and fixed wording."""
+"""Drafts the postmortem and the updates for customers, from the public view of the incident and fixed wording."""
 
+from incident_commander.core.alert import DECLARED_SOURCE
 from incident_commander.core.fixes.attempts import list_attempts
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import StoryCause, build_message_story
 from incident_commander.core.texts.fault_texts import get_fault_text
+from incident_commander.core.texts.wording import join_with_and
 from incident_commander.incidents.postmortem import escape_markdown
 
 from .public_incident import STEP_WORDS, PublicIncident, build_public_incident, was_an_outage
 
 _DEMO = "> **Demo incident.** It was simulated, and no customer was affected."
+_SOME_PARTS = "Parts of our service"
 _EFFECTS = {"disrupted": "may have failed or been unavailable", "degraded": "may have been slow or failed at times"}
 
 
@@ -30,6 +33,14 @@ def draft_public_postmortem(record: IncidentRecord, components: tuple[str, ...])
     return "\n\n".join(parts) + "\n"
 
 
+def draft_public_update(record: IncidentRecord, components: tuple[str, ...]) -> str:
+    """Return a draft in plain text, with the postmortem's sentences about the impact, the cause and the last step."""
+    incident = build_public_incident(record, components)
+    period = "during this time" if incident.ended_at else f"since {incident.spans[-1].start:%H:%M} UTC"
+    impact = f"{join_with_and(components) or _SOME_PARTS} {_EFFECTS[incident.level]} {period}."
+    return " ".join((impact, STEP_WORDS[incident.updates[-1].step][1], _cause(record, _select_public_cause(record))))
+
+
 def _summary(incident: PublicIncident) -> str:
     began = f"The incident began on {incident.began_at:%Y-%m-%d at %H:%M} UTC"
     if incident.ended_at is None:
@@ -41,7 +52,7 @@ def _summary(incident: PublicIncident) -> str:
 def _impact(record: IncidentRecord, incident: PublicIncident) -> str:
     if not was_an_outage(record):
         return "It was closed as a false alarm, or as a second report of another incident."
-    names = ", ".join(escape_markdown(name) for name in incident.components) or "Parts of our service"
+    names = ", ".join(escape_markdown(name) for name in incident.components) or _SOME_PARTS
     return f"{names} {_EFFECTS[incident.level]} during this time."
 
 
@@ -64,7 +75,8 @@ def _cause(record: IncidentRecord, cause: StoryCause | None) -> str:
 
 
 def _went_well(record: IncidentRecord, cause: StoryCause | None) -> str:
-    lines = ["- Our monitoring reported the problem."]
+    is_declared = record.incident.sources == (DECLARED_SOURCE,)
+    lines = [f"- Our {'team' if is_declared else 'monitoring'} reported the problem."]
     if cause is not None and cause.found_by != "person":
         lines.append("- Our measurements pointed to a cause.")
     if any(attempt.proven for attempt in list_attempts(record)):

@@ -15,8 +15,9 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.texts.wording import format_as_one_line, format_count
+from incident_commander.incidents.coordination.follow_ups import mark_follow_up
 from incident_commander.incidents.people import assignment
-from incident_commander.incidents.people.action_items import MAX_TITLE_LENGTH, mark_action_item
+from incident_commander.incidents.people.action_items import MAX_TITLE_LENGTH
 from incident_commander.incidents.people.requests import MAX_INCIDENTS_PER_COMMAND
 from incident_commander.oncall.decisions.entitlement import Entitlement, OtherTeam
 from incident_commander.oncall.decisions.teams import Responder
@@ -156,7 +157,7 @@ def _command(operations: Operations, who: Operator, form: Form) -> _Command:
 
 
 async def _mark_item(operations: Operations, by: str, item: str, is_done: bool, incident: Incident) -> None:
-    await mark_action_item(operations.database, incident.id, item, by, is_done=is_done)
+    await mark_follow_up(operations.database, incident.id, item, by, "done" if is_done else "open")
 
 
 async def _close(

@@ -42,6 +42,7 @@ from incident_commander.web.views.pages.incident.data import IncidentData
 
 from ...operator import Form
 from ..memory_state import read_faulty_link, read_form_cause, read_second_cause
+from .coordination_commands import COORDINATION_COMMANDS, run_coordination_command
 
 DURATIONS = {"1 hour": 60, "15 minutes": 15, "4 hours": 240, "1 day": 1440, "1 week": 10080}
 """The durations in minutes that can be chosen for a snooze or a silence. The first one is the default."""
@@ -89,9 +90,8 @@ async def run_incident_command(
         case "add-responder":
             wanted = ResponderAsked(name=form["name"], message=form["message"])
             return Done((await add_responder(database, routing, key, by, wanted)).notice)
-        case "note":
-            await edits.add_incident_note(database, key, by, requests.NoteAsked(text=form["text"]))
-            return Done("Added the note to the timeline.")
+        case command if command in COORDINATION_COMMANDS:
+            return Done(await run_coordination_command(operations, key, by, form))
         case "pin" | "unpin":
             return await _pin(operations, key, by, form, readable)
         case "edit":

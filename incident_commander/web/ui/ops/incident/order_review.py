@@ -9,7 +9,7 @@ from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.texts import wording as text
 from incident_commander.incidents.collecting.file_diffs import read_file_diffs
 from incident_commander.incidents.people.orders import OUTDATED_REVIEW
-from incident_commander.web.ui.components.dialogs import render_dialog
+from incident_commander.web.ui.components.dialogs import OPEN_ON_TOP, render_dialog
 from incident_commander.web.ui.components.operator import (
     render_checkbox,
     render_control_error,
@@ -36,10 +36,6 @@ from .file_diffs import render_file_change
 
 REVIEW_CONTROL = "review-order"
 _SIGN_CONTROL = f"{TOAST}sign-order"
-_OPEN_REVIEW = (
-    # If the person has cancelled meanwhile, no dialog is open.
-    "document.querySelector('dialog[open]') && document.querySelector('[data-dialog=review-order]')?.showModal()"
-)
 
 
 class OrderState(OperatorState):
@@ -63,7 +59,7 @@ class OrderState(OperatorState):
             return ""
 
         await run_control(self, REVIEW_CONTROL, work)
-        return None if self.shown.digest == earlier else rx.call_script(_OPEN_REVIEW)
+        return None if self.shown.digest == earlier else rx.call_script(OPEN_ON_TOP.format(REVIEW_CONTROL))
 
     @handle_form(_SIGN_CONTROL)
     async def sign(self, operations: Operations, by: str, form: Form) -> str:

@@ -1,4 +1,4 @@
-"""Renders the Overview tab: the cause, one plot, the fix card, the alerts, and a question."""
+"""Renders the Overview tab: the latest update, the cause, one plot, the fix card, the alerts, and a question."""
 
 import reflex as rx
 
@@ -14,13 +14,15 @@ from incident_commander.web.ui.components.panels import (
 )
 from incident_commander.web.ui.reflex_internals import create_row_list_var
 
+from ..coordination.follow_ups import render_follow_ups_panel
+from ..coordination.updates import render_updates_panel
 from ..state import LiveState
 from ..trial_mode import render_withheld_pages
 from .ask import render_ask_panel
 from .firing import render_firing_alerts
 from .fix_card import render_fix_card
 from .learning import render_cause_controls
-from .people import IS_REAL, IS_STORED, add_note
+from .people import IS_REAL, IS_STORED, add_note, render_icon_label, render_update_button
 from .responders import render_responders_panel
 
 
@@ -29,6 +31,7 @@ def render_overview_tab() -> rx.Component:
     rest = rx.el.div(
         _render_plot(),
         render_responders_panel(),
+        rx.cond(LiveState.coordination.has_saved_follow_ups, render_follow_ups_panel()),
         render_withheld_pages(),
         render_firing_alerts(),
         _render_affected_services(),
@@ -36,7 +39,8 @@ def render_overview_tab() -> rx.Component:
         rx.cond(LiveState.about.kind != "fix", render_ask_panel()),
         class_name="column",
     )
-    return rx.el.div(_render_cause(), render_fix_card(), rest, class_name="incident-overview")
+    overview = rx.el.div(_render_cause(), render_fix_card(), rest, class_name="incident-overview")
+    return rx.fragment(render_updates_panel(), overview)
 
 
 def _render_cause() -> rx.Component:
@@ -99,5 +103,10 @@ def _render_affected_services() -> rx.Component:
 
 
 def _render_latest_note() -> rx.Component:
-    note = LiveState.overview.note
-    return rx.el.div(rx.cond(note != "", rx.el.p(note)), add_note(), id="latest")
+    note, has_updates = LiveState.overview.note, rx.Var.create(LiveState.coordination.latest).bool()
+    post = render_update_button(render_icon_label("megaphone", "Post an update"), "quiet-button")
+    return rx.el.div(
+        rx.cond(note != "", rx.el.p(note)),
+        rx.el.div(add_note(), rx.cond(IS_REAL & ~has_updates, post), class_name="buttons"),
+        id="latest",
+    )

@@ -15,6 +15,9 @@ from incident_commander.web.ui.components.panels import (
 )
 from incident_commander.web.views.pages.address import PATHS, TABS
 
+from ..coordination.follow_ups import render_follow_up_dialogs, render_follow_ups_panel
+from ..coordination.team import render_team_dialogs, render_team_line
+from ..coordination.updates import render_update_dialogs
 from ..declaring import render_declaration_result
 from ..frame import render_hidden_notice, render_live_page, render_page_message
 from ..incident_list import render_incident_time
@@ -49,10 +52,14 @@ def render_incident_page() -> rx.Component:
                 people.render_command_menu(),
                 people.render_command_dialogs(),
                 render_order_dialog(),
+                render_update_dialogs(),
+                render_team_dialogs(),
+                render_follow_up_dialogs(),
                 learning.render_correct_cause_dialog(),
             ),
         ),
         class_name="incident-page",
+        key=LiveState.head.id,  # discards what was typed about another incident
     )
     unknown = render_page_message(
         rx.el.h1("Incident not found"),
@@ -90,6 +97,7 @@ def _head() -> rx.Component:
         ),
         rx.el.h1(LongName.create(text=head.title), id="incident-title"),
         rx.cond(about.symptom != "", rx.el.p(about.symptom, id="symptom")),
+        render_team_line(),
         rx.cond(about.is_self_test, rx.el.p(rx.el.a("Back to the self-test", href=f"{SETUP_PATH}#self-test"))),
         rx.el.div(
             rx.el.button(
@@ -136,7 +144,7 @@ def _tab() -> rx.Component:
             "What can we learn from this incident?",
             rx.el.div(
                 review.render_postmortem_tab(),
-                rx.el.div(review.render_action_items(), review.render_postmortem_versions(), class_name="column"),
+                rx.el.div(render_follow_ups_panel(), review.render_postmortem_versions(), class_name="column"),
                 class_name="main-and-side",
             ),
         ),

@@ -87,12 +87,31 @@ def add_note() -> rx.Component:
 def render_note_dialog() -> rx.Component:
     """Render the dialog for adding a note to the timeline."""
     return render_command_dialog(
-        "note", "Add note", render_text_area("Note", "text", rows=4, required=True, max_length=MAX_NOTE_LENGTH)
+        "note",
+        "Add note",
+        render_text_area("Note", "text", rows=4, required=True, max_length=MAX_NOTE_LENGTH),
+        rx.cond(IS_REAL, render_muted_text("A note notifies only the people whom you mention with @, as in @ana.")),
     )
 
 
+def render_update_button(label: rx.Component | str, style: str = "") -> rx.Component:
+    """Render the button that opens the dialog for an update, with its draft."""
+    shown = LiveState.coordination
+    return render_dialog_button(label, "update", style, text={"draft": shown.draft}, channel=shown.channel)
+
+
+def render_publish_button(label: rx.Component | str, style: str = "") -> rx.Component:
+    """Render the button that opens the dialog for a public update, with its draft."""
+    return render_dialog_button(label, "publish-update", style, text={"draft": LiveState.coordination.public_draft})
+
+
+def render_call_button(label: rx.Component | str, style: str = "") -> rx.Component:
+    """Render the button that opens the dialog for the link to the call."""
+    return render_dialog_button(label, "call", style, link=LiveState.coordination.call)
+
+
 def render_command_menu() -> rx.Component:
-    """Render the menu of commands for the current incident. Those that are seldom needed are in two groups."""
+    """Render the menu of commands for the current incident. Those that are seldom needed are in groups."""
     head, about = LiveState.head, LiveState.about
     editing = (
         render_dialog_button(
@@ -104,11 +123,15 @@ def render_command_menu() -> rx.Component:
         ),
         rx.cond(
             about.public,
-            render_command_button(render_icon_label("lock", "Make private"), "edit", "", public="false"),
-            render_dialog_button(render_icon_label("globe", "Make public"), "make-public", ""),
+            render_command_button(render_icon_label("lock", "Hide from Transparency"), "edit", "", public="false"),
+            render_dialog_button(render_icon_label("globe", "Show on Transparency"), "make-public", ""),
         ),
     )
+    post = render_update_button(render_icon_label("megaphone", "Post an update"))
+    publish = render_publish_button(render_icon_label("globe", "Update the status page"))
+    follow_up = render_colleagues_button(render_icon_label("list-todo", "Add a follow-up"), "follow-up")
     while_open = rx.fragment(
+        post,
         rx.cond(
             ((head.taken_by != "") | VIEWER_HAS_JOINED) & (head.taken_by != OperatorState.operator),
             render_command_button(render_icon_label("hand", "Take over"), "take", "", take_over="yes"),
@@ -119,6 +142,13 @@ def render_command_menu() -> rx.Component:
         render_dialog_button(render_icon_label("lightbulb", "Give the agents a hint"), "hint", ""),
         render_dialog_button(render_icon_label("play", "Run a fix"), "order", "", target=about.service),
         rx.el.hr(),
+        _render_menu_group(
+            "Roles, call and status page",
+            render_colleagues_button(render_icon_label("users", "Assign a role"), "role"),
+            render_call_button(render_icon_label("phone", "Link to the call")),
+            publish,
+            follow_up,
+        ),
         _render_menu_group("Stop notifications", *_render_quiet_commands()),
         _render_menu_group(
             "Edit, merge or close",
@@ -128,7 +158,7 @@ def render_command_menu() -> rx.Component:
         ),
     )
     reopen = render_dialog_button(render_icon_label("rotate-ccw", "Reopen"), "reopen", "")
-    after_end = rx.fragment(*editing, rx.cond(~IS_MERGED, reopen))
+    after_end = rx.fragment(rx.cond(~IS_MERGED, rx.fragment(post, publish, follow_up, reopen)), *editing)
     return render_dialog("more", "This incident", rx.cond(IS_OPEN, while_open, after_end), kind="menu")
 
 
@@ -178,7 +208,8 @@ def render_command_dialogs() -> rx.Component:
             render_colleague_field(),
             render_text_field("Message (optional)", "reason", max_length=300),
             render_muted_text(
-                "The person is paged immediately, and the incident escalates until somebody acknowledges it."
+                "The person is paged immediately with the story so far, and becomes the lead when they acknowledge. "
+                "Until then, the incident escalates."
             ),
         ),
         render_command_dialog(
@@ -190,11 +221,11 @@ def render_command_dialogs() -> rx.Component:
         ),
         render_command_dialog(
             "edit",
-            "Make public",
+            "Show on Transparency",
             render_hidden_field("public", "true"),
             render_muted_text(
                 "Anyone who visits the Transparency page will be able to read this incident, with its alerts, "
-                "evidence and notes."
+                "evidence, notes and internal updates. To inform customers, update the status page instead."
             ),
             name="make-public",
         ),

@@ -13,6 +13,8 @@ from incident_commander.web.ui.components.operator import has_viewer_right, rend
 from incident_commander.web.ui.operator import CALLER, OperatorState
 from incident_commander.web.ui.services import get_running_services
 
+PEOPLE_LIST = "known-people"
+"""The ID of the list of names that a text field for a person suggests."""
 _MAX_NAMES = 3
 
 
@@ -45,17 +47,23 @@ class ColleaguesState(OperatorState):
         self.groups = [Colleague(name=name, label=_group_label(routing, name, now)) for name in groups]
 
 
-def render_colleagues_button(label: rx.Component, dialog: str) -> rx.Component:
+def render_colleagues_button(label: rx.Component | str, dialog: str, style: str = "", **fill: object) -> rx.Component:
     """Render the button that opens a dialog and loads the colleagues. A visitor signs in first."""
     return rx.cond(
         OperatorState.operator == "",
-        render_dialog_button(label, "operator", "", action=dialog),
+        render_dialog_button(label, "operator", style, action=dialog),
         rx.cond(
             has_viewer_right("read"),
-            render_dialog_button(label, dialog, "", ColleaguesState.look, action=dialog),
-            render_dialog_button(label, dialog, ""),
+            render_dialog_button(label, dialog, style, ColleaguesState.look, action=dialog, **fill),
+            render_dialog_button(label, dialog, style, **fill),
         ),
     )
+
+
+def render_people_list() -> rx.Component:
+    """Render the viewer's name and those of their colleagues, as suggestions for text fields."""
+    colleagues = rx.foreach(ColleaguesState.colleagues, lambda colleague: rx.el.option(value=colleague.name))
+    return rx.el.datalist(rx.el.option(value=OperatorState.operator), colleagues, id=PEOPLE_LIST)
 
 
 def render_colleague_field() -> rx.Component:

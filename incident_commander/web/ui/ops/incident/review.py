@@ -2,22 +2,19 @@
 
 import reflex as rx
 
-from incident_commander.incidents.people.action_items import ActionItem
 from incident_commander.web.ui.components.badges import render_chip
 from incident_commander.web.ui.components.dialogs import render_dialog_button
 from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.ui.components.panels import (
-    render_empty_state,
     render_event_button,
     render_muted_text,
     render_panel,
-    render_rows,
 )
 from incident_commander.web.ui.components.postmortem import render_postmortem_document
 from incident_commander.web.ui.hosting.links import render_server_link
 
 from ..state import LiveState
-from .people import IS_REAL, IS_STORED, render_command_button
+from .people import IS_STORED
 
 
 def render_postmortem_tab() -> rx.Component:
@@ -74,27 +71,3 @@ def render_postmortem_versions() -> rx.Component:
 
     listed = rx.el.ul(rx.foreach(shown.versions, version), class_name="rows")
     return rx.cond(shown.revision > 0, render_panel("Versions", listed, name="versions"))
-
-
-def render_action_items() -> rx.Component:
-    """Render the open action items of the postmortem, each with its issue or a button to create an issue."""
-    how = "To create issues from action items, set IC_GITHUB_ISSUES_REPOSITORY or IC_JIRA_URL."
-    return render_panel(
-        "Action items",
-        render_rows(
-            LiveState.action_items,
-            _item,
-            render_empty_state("The postmortem's open action items are listed here after the incident ends."),
-        ),
-        rx.cond(IS_REAL & (LiveState.tracker == ""), rx.el.p(how, class_name="row-meta")),
-        name="action-items",
-    )
-
-
-def _item(item: ActionItem) -> rx.Component:
-    create = rx.cond(
-        IS_REAL & (LiveState.tracker != ""),
-        render_command_button(f"Create in {LiveState.tracker}", "issue", item=item.id),
-    )
-    link = rx.el.a("Open the issue", href=item.url, target="_blank", rel="noreferrer")
-    return rx.el.li(rx.el.p(item.text), rx.cond(item.url != "", link, create))

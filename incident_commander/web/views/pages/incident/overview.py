@@ -61,7 +61,7 @@ class IncidentOverview(Value):
         warning: Why the displayed state of the incident may be misleading.
         assignment: A handover or an acknowledgement that is not complete.
         declarations: Each person who declared the incident, with what they wrote.
-        note: The newest note, with its author.
+        note: The newest note that is not an update, with its author.
         links: The alerts' runbook and dashboards.
     """
 
@@ -78,7 +78,8 @@ class IncidentOverview(Value):
 
 def build_incident_overview(data: IncidentData, story: Story) -> IncidentOverview:
     """Return the Overview tab for an incident's story."""
-    record, note = data.record, data.record.latest("incident.noted")
+    record = data.record
+    note = next((note for note in reversed(record.of_kind("incident.noted")) if "update" not in note.payload), None)
     overview = IncidentOverview(
         cause=_build_headline(record, story.cause),
         note=f"Note by {note.actor}: {text.format_as_one_line(str(note.payload['text']), 400)}" if note else "",

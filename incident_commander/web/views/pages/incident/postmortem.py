@@ -13,8 +13,8 @@ from incident_commander.web.views.markdown import render_html_around_figure
 from incident_commander.web.views.ops import PostmortemView
 from incident_commander.web.views.reports.figure import PostmortemFigure, build_postmortem_figure
 from incident_commander.web.views.reports.postmortems import Audience, load_postmortem
-from incident_commander.web.views.reports.public_incident import was_an_outage
 from incident_commander.web.views.reports.status.file import StatusFile
+from incident_commander.web.views.reports.status.publishing import explain_unpublished
 
 from ..address import BACKTEST, PageAddress
 from .postmortem_times import localise_postmortem_times
@@ -67,10 +67,8 @@ def _describe_version(version: Version, audience: Audience) -> str:
 
 
 def _publication(record: IncidentRecord, status: StatusFile | None, versions: tuple[Version, ...]) -> str:
-    if status is None:
-        return "This postmortem is not public, because the status page is off. To turn it on, set IC_STATUS_FILE."
-    if not (status.covers(record.incident) and was_an_outage(record)):
-        return "This postmortem is not public, because the status page does not show this incident."
+    if reason := explain_unpublished(status, record):
+        return f"This postmortem is not public, because {reason}."
     if versions and versions[-1].markdown:
         return f"Version {len(versions)} is on the status page."
     return "This is a draft. It appears on the status page once you publish it."

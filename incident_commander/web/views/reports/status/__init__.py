@@ -1,1 +1,1 @@
-"""The public status page. It shows only times, fixed wording, and names from the status file."""
+"""The public status page. It shows only times, fixed wording, the status file's names and what people published."""

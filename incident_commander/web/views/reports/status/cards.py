@@ -40,7 +40,8 @@ def _merge_incidents(group: Sequence[PublicIncident]) -> PublicIncident:
         if was_open != (still_open > 0) or update.step in ("monitoring", "continuing"):
             updates.append(update)
     spans = _union(span for each in group for span in each.spans)
-    return group[0].updated({"spans": tuple(spans), "updates": tuple(updates)})
+    messages = sorted((message for each in group for message in each.messages), key=lambda message: message.at)
+    return group[0].updated({"spans": tuple(spans), "updates": tuple(updates), "messages": tuple(messages)})
 
 
 def _union(spans: Iterable[OpenPeriod]) -> list[OpenPeriod]:

@@ -26,6 +26,7 @@ INDEX, FEED, SUMMARY = "index.html", "feed.atom", "status.json"
 POSTMORTEM_FILE = re.compile(r"postmortem-[0-9a-f]{12}\.html")
 LISTED = 50
 """How many ended incidents the page and the feed list."""
+MAX_STEPS = 10
 _STATES: dict[State, str] = {
     "operational": "Operational",
     "degraded": "Degraded",
@@ -125,10 +126,15 @@ def _incident(card: StatusCard, status: StatusPageContent) -> str:
 
 
 def _updates(incident: PublicIncident) -> str:
+    """Return the last steps of the response and all published updates, newest first."""
+    entries = [(step.at, *STEP_WORDS[step.step]) for step in incident.updates[-MAX_STEPS:]]
+    for message in incident.messages:
+        corrected = f" (corrected at {message.corrected_at:%H:%M})" if message.corrected_at else ""
+        entries.append((message.at, f"Update{corrected}", message.text))
+    entries.sort(key=lambda entry: entry[0])
     rows = (
-        f"<li><time>{each.at:%Y-%m-%d %H:%M}</time> <span><b>{name}.</b> {sentence}</span></li>"
-        for each in reversed(incident.updates[-10:])
-        for name, sentence in [STEP_WORDS[each.step]]
+        f"<li><time>{at:%Y-%m-%d %H:%M}</time> <span><b>{name}.</b> {escape(words)}</span></li>"
+        for at, name, words in reversed(entries)
     )
     return f'<ul class="updates">{"".join(rows)}</ul>'
 
@@ -165,6 +171,7 @@ def _render_atom_feed(status: StatusPageContent) -> str:
     ongoing, ended, _ = _select_listed_cards(status)
     for incident, references in (*ongoing, *ended):
         last = incident.updates[-1]
+        changed_at = max([last.at, *(message.corrected_at or message.at for message in incident.messages)])
         published = next((status.postmortems[each] for each in references if each in status.postmortems), None)
         page = f"{INDEX}#incident-{incident.reference}"
         page = _postmortem_file(published.incident.reference) if published else page
@@ -173,7 +180,7 @@ def _render_atom_feed(status: StatusPageContent) -> str:
             entry,
             id=uuid5(NAMESPACE_URL, incident.reference).urn,
             title=f"{STEP_WORDS[last.step][0]}: {incident.title}",
-            updated=max(last.at, published.at if published else last.at).isoformat(timespec="seconds"),
+            updated=max(changed_at, published.at if published else changed_at).isoformat(timespec="seconds"),
         )
         SubElement(entry, "link", href=urljoin(base, page))
         SubElement(entry, "content", type="html").text = _updates(incident)

@@ -1,0 +1,48 @@
+"""Reads the notes and the updates of an incident, as they are after corrections and withdrawals."""
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
+
+from ..event import Event, EventKind
+from ..incident import Incident
+from ..utilities.grouping import deduplicate_by_key
+from .model import StoryUpdate
+
+NOTE_EVENTS: tuple[EventKind, ...] = ("incident.noted", "note.withdrawn")
+
+
+def list_standing_notes(events: Iterable[Event]) -> list[Event]:
+    """Return the notes and updates that were not withdrawn, oldest first. A correction has its original's time."""
+    notes: dict[str, Event] = {}
+    for event in events:
+        key = str(event.payload.get("update") or event.key)
+        if event.kind == "incident.noted":
+            notes[key] = event.updated({"occurred_at": notes[key].occurred_at}) if key in notes else event
+        elif event.kind == "note.withdrawn":
+            notes.pop(key, None)
+    return list(notes.values())
+
+
+def list_updates(events: Iterable[Event]) -> list[StoryUpdate]:
+    """Return the updates that were not withdrawn, newest first."""
+    return [_read_update(note) for note in reversed(list_standing_notes(events)) if "update" in note.payload]
+
+
+def select_latest_updates(updates: Sequence[StoryUpdate]) -> tuple[StoryUpdate, ...]:
+    """Return the latest internal and the latest public update, because one for customers says less."""
+    return tuple(deduplicate_by_key(updates, lambda update: update.public))
+
+
+def compute_next_update_time(incident: Incident, updates: Sequence[StoryUpdate]) -> datetime | None:
+    """Return when the next update is due, or None unless an open, critical incident's latest update promised one."""
+    if not updates or not updates[0].next_minutes or incident.ended_at or incident.severity != "critical":
+        return None
+    return updates[0].at + timedelta(minutes=updates[0].next_minutes)
+
+
+def _read_update(note: Event) -> StoryUpdate:
+    fields = {name: note.payload[name] for name in ("text", "channel", "public", "next_minutes")}
+    corrected_at = note.recorded_at if "corrects" in note.payload else None
+    return StoryUpdate.model_validate(
+        {"id": note.payload["update"], "by": note.actor, "at": note.occurred_at, "corrected_at": corrected_at, **fields}
+    )

@@ -1,0 +1,78 @@
+"""Adds, assigns and completes follow-ups, before or after an incident has ended."""
+
+from incident_commander.core.base import IncidentId
+from incident_commander.core.privacy.redaction import redact_secrets
+from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store import Database, Unit
+from incident_commander.core.store.manual_changes import NotPossible, load_real_record, record_manual_change
+from incident_commander.oncall.service import Notifications
+
+from ..people.requests import PostmortemAsked
+from ..people.versions import POSTMORTEM, save_version
+from ..postmortem.action_items import ItemState, SavedItem, describe_owner_and_date, find_task_lines, list_saved_items
+from ..postmortem.revising import update_postmortem
+from .notices import Reach, notify_people
+from .requests import FollowUpAsked
+
+MAX_SAVED_ITEMS = 200
+"""The maximum number of follow-ups that people can add to one incident."""
+
+
+async def add_follow_up(
+    database: Database, notifications: Notifications, incident_id: IncidentId, by: str, asked: FollowUpAsked
+) -> Reach:
+    """Add a follow-up, or assign the one with the same text, and notify a new owner.
+
+    Raises UnknownIncident or NotPossible.
+    """
+    item = SavedItem(text=redact_secrets(asked.text), owner=asked.owner, due=asked.due)
+    async with database.write() as unit:
+        record = await load_real_record(unit, incident_id)
+        before = list_saved_items(record).get(item.id)
+        await save_follow_up(unit, record, by, item)
+        if not item.owner or (before and (before.owner, before.due) == (item.owner, item.due)):
+            return Reach()
+        # A generated follow-up can quote the logs of any service.
+        is_limited = notifications.routing.directory.is_limited(item.owner)
+        lines = ("" if is_limited else item.text, describe_owner_and_date(item.owner, item.due))
+        body = "\n".join((*filter(None, lines), f"Your follow-ups: {notifications.page}?mine=1"))
+        return await notify_people(
+            unit, notifications, record.incident, by, [item.owner], f"{by} gave you a follow-up", body
+        )
+
+
+async def save_follow_up(unit: Unit, record: IncidentRecord, by: str, item: SavedItem) -> None:
+    """Add a follow-up, or change the one with the same text. Raises NotPossible if the incident has too many."""
+    saved = list_saved_items(record)
+    if item.id not in saved and len(saved) >= MAX_SAVED_ITEMS:
+        raise NotPossible(f"this incident already has {MAX_SAVED_ITEMS} follow-ups, which is the limit")
+    if item != saved.get(item.id):
+        await record_manual_change(unit, record.incident.id, "action_item.set", by, item.model_dump(mode="json"))
+        await update_postmortem(unit, record.incident.id)
+
+
+async def mark_follow_up(database: Database, incident_id: IncidentId, item_id: str, by: str, state: ItemState) -> None:
+    """Complete, reopen or remove a follow-up. Raises UnknownIncident or NotPossible.
+
+    If it is only a line of the postmortem, its check box is changed in a new version. Removing it then completes it.
+    """
+    async with database.write() as unit:
+        record = await load_real_record(unit, incident_id)
+        saved, is_done = list_saved_items(record).get(item_id), state != "open"
+        lines = [line for line in find_task_lines(record.postmortem) if line.id == item_id and line.is_done != is_done]
+        if not lines and (saved is None or saved.state == state):
+            raise NotPossible(f"it has no such {'open' if is_done else 'finished'} follow-up")
+        if saved is not None:
+            await save_follow_up(unit, record, by, saved.updated({"state": state}))
+        if lines and (saved is None or not is_done):
+            await _set_check_boxes(unit, record, by, [line.box_at for line in lines], "x" if is_done else " ")
+
+
+async def _set_check_boxes(unit: Unit, record: IncidentRecord, by: str, places: list[int], mark: str) -> None:
+    markdown = record.postmortem
+    for place in places:
+        markdown = f"{markdown[:place]}{mark}{markdown[place + 1 :]}"
+    written = record.latest("postmortem.written")
+    is_generated = written is not None and markdown == written.payload["markdown"]
+    edit = PostmortemAsked(markdown="" if is_generated else markdown)
+    await save_version(unit, POSTMORTEM, by, edit, record.incident.id)

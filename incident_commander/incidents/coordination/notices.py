@@ -1,0 +1,132 @@
+"""Sends what one person has to say about an incident to others, without paging them."""
+
+import re
+from collections.abc import Iterable, Iterator
+
+from incident_commander.core.base import Value, get_utc_now
+from incident_commander.core.incident import Incident
+from incident_commander.core.store import Unit
+from incident_commander.core.texts.messages import format_shortened_list
+from incident_commander.core.texts.wording import format_as_one_line, join_sentences
+from incident_commander.oncall.channels.message import MAX_NOTE_CHARACTERS
+from incident_commander.oncall.delivery.publishing import build_installation_notice
+from incident_commander.oncall.incident_text import build_incident_url
+from incident_commander.oncall.routes.routing import Recipient, Routing
+from incident_commander.oncall.service import Notifications
+
+from ..people.responders import list_responder_names
+
+MAX_NAMES = 6
+_MENTION = re.compile(r"(?<![\w.@/])@(\w[\w.-]*\w|\w)")
+_NOT_COVERED = "Your role does not cover this incident. Ask {by} for the details, or ask an admin for access."
+
+
+class Reach(Value):
+    """Whom a message was queued for. Those who were `missed` are unknown, or have only channels that page."""
+
+    notified: tuple[str, ...] = ()
+    missed: tuple[str, ...] = ()
+
+    @property
+    def summary(self) -> str:
+        """The same in sentences, for the person who wrote the message."""
+        notified, missed = (format_shortened_list(names, MAX_NAMES) for names in (self.notified, self.missed))
+        return join_sentences(
+            notified and f"Notifying {notified}.",
+            missed and f"No channel can reach {missed} without paging, so tell them yourself.",
+        )
+
+
+async def notify_people(
+    unit: Unit,
+    notifications: Notifications,
+    incident: Incident,
+    by: str,
+    names: Iterable[str],
+    news: str,
+    body: str,
+    channels: Iterable[str] = (),
+    call: str = "",
+) -> Reach:
+    """Queue a message for people and shared channels, except its author `by`, in the caller's transaction.
+
+    A person whose role does not cover the incident learns only who wrote to them. The message is queued for the
+    installation, because a newer message about an incident replaces one that is waiting, which may be a page.
+
+    Args:
+        news: The start of the subject, which the incident's title follows.
+        channels: Further channels that get the message, by the name of the channel.
+        call: The line with the link to the call.
+    """
+    routing, now = notifications.routing, get_utc_now()
+    readers, others = select_quiet_channels(routing, channels), list[str]()
+    notified, missed = list[str](), list[str]()
+    for name, recipient in _find_recipients(routing, names, by).items():
+        own = select_quiet_channels(routing, routing.list_ordinary_channels([recipient])) if recipient else []
+        (notified if own else missed).append(name)
+        (readers if _may_read(routing, recipient, incident) else others).extend(own)
+    link = build_incident_url(notifications.page, incident.id)
+    subject = f"{news}: {format_as_one_line(incident.title, 160)}"
+    whole = build_installation_notice(subject, f"{body}\nIncident: {link}", "medium", [*dict.fromkeys(readers)], now)
+    texts = {
+        "line": body,
+        "link": link,
+        "note": format_as_one_line(body, MAX_NOTE_CHARACTERS),
+        "timeline_body": link,
+        "call": call,
+    }
+    bare = build_installation_notice(
+        f"{by or 'Incident Commander'} wrote to you about an incident",
+        _NOT_COVERED.format(by=by or "its responders"),
+        "medium",
+        others,
+        now,
+    )
+    for message in (whole.updated(texts), bare):
+        if message.deliveries:
+            await unit.outbox.add(message.updated({"audience": "stakeholders", "stands_alone": True}))
+    return Reach(notified=tuple(notified), missed=tuple(missed))
+
+
+def select_quiet_channels(routing: Routing, names: Iterable[str]) -> list[str]:
+    """Return the channels on which a message neither opens an incident in a paging service nor rings a phone."""
+    channels = (routing.channels[name] for name in names if name in routing.channels)
+    return [
+        channel.name
+        for channel in channels
+        if not (channel.keeps_incidents or (channel.twilio and channel.twilio.is_call))
+    ]
+
+
+def find_mentioned_names(routing: Routing, text: str) -> Iterator[str]:
+    """Yield whom a text mentions. A team or a schedule stands for its people, and an unknown name keeps its `@`."""
+    known = (*list_responder_names(routing), *(account.name for account in routing.directory.accounts()))
+    longest_first = sorted(known, key=len, reverse=True)  # A name can have spaces.
+    for mention in _MENTION.finditer(text):
+        rest = text[mention.start(1) :]
+        name = next((name for name in longest_first if _starts_with_name(rest, name)), mention[1])
+        if person := routing.directory.anybody(name):
+            yield person.name
+        else:
+            yield from routing.resolve_chosen_name(name, get_utc_now()) or [f"@{name}"]
+
+
+def _starts_with_name(text: str, name: str) -> bool:
+    return text[: len(name)].casefold() == name.casefold() and not re.match(r"[.-]?\w", text[len(name) : len(name) + 2])
+
+
+def _find_recipients(routing: Routing, names: Iterable[str], author: str) -> dict[str, Recipient | None]:
+    """Return each recipient once, under their name in the routes. An unknown name has none."""
+    own = routing.directory.anybody(author) if author else None
+    recipients: dict[str, Recipient | None] = {}
+    for name in names:
+        recipient = routing.by_name.get(name) or routing.directory.anybody(name)
+        if name.casefold() != author.casefold() and (recipient is None or recipient != own):
+            recipients[recipient.name if recipient else name] = recipient
+    return recipients
+
+
+def _may_read(routing: Routing, recipient: Recipient | None, incident: Incident) -> bool:
+    """Return whether a recipient may read an incident. Like pages, this trusts those who have no account."""
+    account = routing.directory.account_of(recipient.name) if recipient and recipient.is_person else None
+    return account is None or account.rights.has("read", incident.established_services)

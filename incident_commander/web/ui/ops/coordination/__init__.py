@@ -1,0 +1,1 @@
+"""The parts of the pages with which a team runs an incident together."""

@@ -1,0 +1,31 @@
+"""Decides whether something about an incident can be published on the status page."""
+
+from incident_commander.core.record import IncidentRecord
+
+from ..public_incident import was_an_outage
+from ..public_postmortem import draft_public_update
+from .file import StatusFile
+
+
+def explain_unpublished(status: StatusFile | None, record: IncidentRecord) -> str:
+    """Return a clause that says why the status page does not show an incident, or an empty string if it does."""
+    incident = record.incident
+    if status is None:
+        return "the status page is off. To turn it on, set IC_STATUS_FILE"
+    if status.covers(incident) and was_an_outage(record):
+        return ""
+    hidden = "the status page does not show this incident"
+    if incident.traits.simulated or incident.self_test or not was_an_outage(record):
+        return hidden
+    if incident.severity not in status.severities:
+        return f"{hidden}. The status file does not list the severity {incident.severity}"
+    if not status.components_of(incident):
+        return f"{hidden}. No component in the status file has one of its services"
+    return f"{hidden}. The status file does not list its environment ({incident.environment or 'none'})"
+
+
+def draft_for_status_page(status: StatusFile | None, record: IncidentRecord) -> str:
+    """Return the draft of a public update, or an empty string if the status page does not show the incident."""
+    if status is None or explain_unpublished(status, record):
+        return ""
+    return draft_public_update(record, status.components_of(record.incident))

@@ -1,0 +1,125 @@
+"""Somebody is visibly in charge, and whoever joins gets the story so far."""
+
+import json
+
+import pytest
+
+from incident_commander.core.story import StoryTeam
+from incident_commander.incidents.slack.coordination import post_coordination
+from incident_commander.oncall.channels.slack import Posted, SlackRefused
+from incident_commander.oncall.delivery.batch import combine_notifications
+from tests.web.api.served import webhook
+
+from .conftest import list_messages, read_story
+
+CALL = "https://acme.zoom.us/j/123456789?pwd=abcDEF123456ghiJKLmno789.1"
+
+
+async def read_team(team, reader=None):
+    await team.commander.notifications.watcher.look()
+    shown = (await read_story(team, reader))["team"]
+    return shown["lead"], shown["next_lead"], {member["name"]: member["role"] for member in shown["responders"]}
+
+
+async def test_a_handover_gives_the_new_lead_the_story_so_far(team):
+    await team.ana.post(f"{team.path}/call", json={"link": CALL})
+    await team.ana.post(f"{team.path}/roles", json={"person": "cleo de vries", "role": "Communications"})
+    await team.ana.post(f"{team.path}/updates", json={"text": "The bank is down."})
+    await team.ana.post(f"{team.path}/hand-over", json={"to": "ben"})
+    assert await read_team(team) == ("Ana", "ben", {"Cleo de Vries": "Communications"})
+    page = (await list_messages(team, "ben"))[-1]
+    assert page.urgent
+    for told in ("The bank is down.", "Lead: Ana, handing over to ben.", "(Communications)", f"Call: {CALL}"):
+        assert told in combine_notifications([page]).body
+    assert "zoom" not in page.body
+    await team.ben.post(f"{team.path}/take", json={})
+    assert await read_team(team) == ("Ben", "", {"Cleo de Vries": "Communications"})
+
+
+@pytest.mark.parametrize("is_organised", [True, False])
+async def test_a_lead_who_has_organised_the_response_stays_when_somebody_answers_a_later_page(team, is_organised):
+    await team.ana.post(f"{team.path}/edit", json={"severity": "medium"})
+    if is_organised:
+        await team.ana.post(f"{team.path}/call", json={"link": CALL})
+    alert = webhook({"alertname": "Worse", "service": "checkout", "severity": "critical", "env": "checkout"})
+    await team.operator.post("/api/alerts/alertmanager", json=alert)
+    await read_team(team)
+    assert (await team.ana.get(team.path)).json()["taken_by"] == ""
+    await team.ben.post(f"{team.path}/take", json={})
+    assert await read_team(team) == (("Ana", "", {"Ben": ""}) if is_organised else ("Ben", "", {}))
+
+
+async def test_naming_a_lead_pages_nobody_and_keeps_the_earlier_lead_in_the_team(team):
+    for _ in range(2):
+        await team.ana.post(f"{team.path}/roles", json={"person": "Ben", "role": "lead"})
+    (message,) = await list_messages(team, "ben")
+    assert (message.urgent, message.subject.partition(":")[0]) == (False, "Ana made you the lead")
+    assert await read_team(team) == ("Ben", "", {"Ana": ""})
+    refused = await team.ana.post(f"{team.path}/roles", json={"person": "Benn", "role": "Scribe"})
+    assert (refused.status_code, "nearest name" in refused.text) == (422, True)
+    assert (await team.cleo.post(f"{team.path}/roles", json={"person": "Ben", "role": ""})).status_code == 403
+
+
+async def test_the_call_keeps_its_passcode_and_is_hidden_from_visitors(team):
+    assert (await team.ana.post(f"{team.path}/call", json={"link": CALL})).json()["call"] == CALL
+    assert (await read_story(team, team.cleo))["team"]["call"] == CALL
+    for path in (team.path, f"{team.path}/timeline"):
+        assert "zoom" not in (await team.visitor().get(path)).raise_for_status().text
+
+
+@pytest.mark.parametrize(
+    "written",
+    ["http://meet.example", "javascript:alert(1)", "+1 415 555 0123", "https://a.example b", "https://a@b.example/"],
+)
+def test_only_a_single_https_address_is_a_link(written):
+    assert (StoryTeam(call=written).call_url, StoryTeam(call=CALL).call_url) == ("", CALL)
+
+
+async def test_a_merge_keeps_the_call_the_roles_and_the_follow_ups(team):
+    other = await team.incident("search")
+    await team.ben.post(f"/api/incidents/{other}/call", json={"link": CALL})
+    await team.ben.post(f"/api/incidents/{other}/roles", json={"person": "Ben", "role": "Scribe"})
+    await team.ben.post(f"/api/incidents/{other}/action-items", json={"text": "Add an index", "owner": "Ben"})
+    (await team.operator.post(f"{team.path}/merge", json={"other": other, "reason": "Same."})).raise_for_status()
+    assert (await read_story(team))["team"]["call"] == CALL
+    assert await read_team(team) == ("Ana", "", {"Ben": "Scribe"})
+    assert (await team.ana.get(f"{team.path}/action-items")).json()["action_items"][0]["owner"] == "Ben"
+
+
+class RecordingSlack:
+    def __init__(self):
+        self.messages, self.is_down = [], False
+
+    async def post(self, message):
+        if self.is_down:
+            raise SlackRefused("Slack could not be reached")
+        self.messages.append(message)
+        return Posted("C1", f"{len(self.messages)}.0")
+
+
+async def test_slack_shows_each_change_once_in_one_thread_and_only_links_to_publishing(team):
+    slack, database = RecordingSlack(), team.commander.database
+
+    async def look():
+        await post_coordination(database, slack, "https://ic.example/ops", database.now())
+
+    await look()
+    await team.ana.post(f"{team.path}/call", json={"link": CALL})
+    await team.ana.post(f"{team.path}/notes", json={"text": "Only a note."})
+    await team.ana.post(f"{team.path}/updates", json={"text": "<!channel> *Cards* fail. " + "& " * 1900})
+    await team.ana.post(f"{team.path}/action-items", json={"text": "Call the bank", "owner": "Ben"})
+    slack.is_down = True
+    with pytest.raises(SlackRefused):
+        await look()
+    slack.is_down = False
+    await look()
+    await look()
+    call, update, follow_up = slack.messages
+    assert [message.get("thread_ts") for message in slack.messages] == [None, "1.0", "1.0"]
+    assert f"<{CALL}|Join the call>" in json.dumps(call)
+    assert "Call the bank" in json.dumps(follow_up)
+    texts = [block["text"] for block in update["blocks"] if block["type"] == "section"]
+    assert (texts[1]["type"], "&lt;!channel&gt; *Cards* fail." in texts[1]["text"]) == ("plain_text", True)
+    assert max(len(text["text"]) for text in texts) <= 3000
+    assert texts[-1]["text"].endswith("|Publish an update for customers>")
+    assert all(block["type"] != "actions" for block in update["blocks"])

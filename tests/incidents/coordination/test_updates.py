@@ -1,0 +1,147 @@
+"""An update reaches its audience without paging, and becomes public only after a preview."""
+
+import json
+from datetime import UTC, datetime, timedelta
+from unittest.mock import patch
+
+import pytest
+
+from incident_commander.incidents.coordination.reminders import send_update_reminders
+from incident_commander.oncall.delivery.batch import combine_notifications
+from incident_commander.web.views.reports.status.history import read_status
+from incident_commander.web.views.reports.status.site import build_status_site
+
+from .conftest import list_messages, read_story
+
+
+async def post(team, text, **fields):
+    return (await team.ana.post(f"{team.path}/updates", json={"text": text, **fields})).raise_for_status().json()
+
+
+async def publish(team, text, **fields):
+    preview = await team.ana.post(f"{team.path}/updates/preview", json={"text": text, **fields})
+    return await post(team, text, public=True, preview=preview.json()["digest"], **fields)
+
+
+async def read_status_files(team):
+    async with team.commander.database.read() as unit:
+        status = await read_status(unit, team.commander.operations.status_file, datetime.now(UTC))
+    return {name: content.decode() for name, content in build_status_site(status).items()}
+
+
+async def remind(team, minutes):
+    database = team.commander.database
+    with patch.object(database, "now", lambda: datetime.now(UTC) + timedelta(minutes=minutes)):
+        await send_update_reminders(database, team.commander.notifications)
+    return [message.subject for message in await list_messages(team, "ana") if "is due" in message.subject]
+
+
+async def test_an_update_reaches_the_responders_and_a_chosen_channel_on_their_quiet_channels(team):
+    await team.ana.post(f"{team.path}/roles", json={"person": "ben", "role": "Operations"})
+    await team.ana.post(f"{team.path}/roles", json={"person": "pat", "role": "Scribe"})
+    posted = await post(team, "Cards fail.", channel="Executives")
+    assert (posted["notified"], posted["missed"]) == (["ben", "executives"], ["pat"])
+    (message,) = await list_messages(team, "executives")
+    assert message.subject.startswith("Update from Ana: ")
+    assert (message.urgent, message.note, len(message.deliveries)) == (False, "Cards fail.", 2)
+    assert not any(delivery.pages or "(2)" in delivery.channel for delivery in message.deliveries)
+    assert not await list_messages(team, "pat")
+    refused = await team.ana.post(f"{team.path}/updates", json={"text": "Hello", "channel": "pager"})
+    assert (refused.status_code, "(executives)" in refused.text) == (409, True)
+
+
+async def test_a_repeated_request_is_sent_once_and_two_updates_are_both_sent(team):
+    first = await post(team, "Cards fail.", channel="executives")
+    assert (await post(team, "Cards fail.", channel="executives"))["update"]["id"] == first["update"]["id"]
+    await post(team, "Wallets fail too.", channel="executives")
+    combined = combine_notifications(await list_messages(team, "executives")).body
+    assert (combined.count("Cards fail."), combined.count("Wallets fail too.")) == (1, 1)
+
+
+@pytest.mark.parametrize("path", ["notes", "updates"])
+async def test_a_mention_notifies_that_person_and_reveals_nothing_that_they_may_not_read(team, path):
+    text = "@Cleo de Vries and @EVE: the cards of ben@example.com fail. password=hunter2secret"
+    await team.ana.post(f"{team.path}/{path}", json={"text": text})
+    (for_cleo,), (for_eve,) = await list_messages(team, "cleo"), await list_messages(team, "eve")
+    assert "the cards of" in for_cleo.body
+    assert "hunter2" not in for_cleo.model_dump_json()
+    assert for_eve.subject == "Ana wrote to you about an incident"
+    assert not any(word in for_eve.model_dump_json() for word in ("cards", "checkout", team.id))
+    assert not await list_messages(team, "ben")
+
+
+async def test_a_team_can_be_mentioned_and_an_unknown_name_is_reported(team):
+    posted = await post(team, "@database, @benjamin.")
+    assert (posted["notified"], posted["missed"]) == (["ben", "cleo"], ["@benjamin"])
+
+
+async def test_only_a_previewed_text_of_a_responder_reaches_the_status_page(team):
+    await post(team, "The internal secret plan.")
+    text = "<b>Payments</b> fail.\nWe are on it."
+    digest = (await team.ana.post(f"{team.path}/updates/preview", json={"text": text})).json()["digest"]
+    asked = {"text": text, "public": True, "preview": digest}
+    for who, body, status in (
+        (team.visitor(), asked, 401),
+        (team.cleo, asked, 403),
+        (team.eve, asked, 403),
+        (team.ana, asked | {"preview": ""}, 409),
+        (team.ana, asked | {"text": "Another text."}, 409),
+    ):
+        assert (await who.post(f"{team.path}/updates", json=body)).status_code == status
+    assert "We are on it" not in json.dumps(await read_status_files(team))
+    await team.ana.post(f"{team.path}/updates", json=asked)
+    files = await read_status_files(team)
+    assert "&lt;b&gt;Payments&lt;/b&gt; fail." in files["index.html"]
+    assert all("We are on it" in content for content in files.values())
+    assert not any(word in json.dumps(files) for word in ("secret plan", "Ana", "checkout"))
+    assert [update["public"] for update in (await read_story(team))["updates"]] == [True, False]
+
+
+async def test_an_incident_that_the_status_page_does_not_show_has_no_public_update(team):
+    drafts = (await team.ana.get(f"{team.path}/updates")).json()
+    assert drafts["public_draft"].startswith("Payments may have failed or been unavailable since ")
+    assert drafts["draft"].endswith("The cause is not known yet. We are investigating.")
+    await team.ana.post(f"{team.path}/edit", json={"severity": "low"})
+    refused = await team.ana.post(f"{team.path}/updates/preview", json={"text": "Payments fail."})
+    assert (refused.status_code, "does not list the severity low" in refused.text) == (409, True)
+    assert (await team.ana.get(f"{team.path}/updates")).json()["public_draft"] == ""
+
+
+async def test_a_public_update_is_corrected_only_after_a_preview_and_can_be_withdrawn(team):
+    update = (await publish(team, "All payments fail.", channel="executives"))["update"]
+    correction = {"text": "Some payments fail.", "corrects": update["id"]}
+    assert (await team.ben.post(f"{team.path}/updates", json=correction)).status_code == 409
+    await publish(team, **correction)
+    page = (await read_status_files(team))["index.html"]
+    assert ("All payments" in page, "Some payments" in page, "corrected at" in page) == (False, True, True)
+    await team.ben.delete(f"{team.path}/updates/{update['id']}")
+    assert "payments fail" not in json.dumps(await read_status_files(team))
+    assert (await read_story(team))["updates"] == []
+    subjects = [message.subject.partition(":")[0] for message in await list_messages(team, "executives")]
+    assert subjects == ["Update from Ana", "Correction from Ana", "Ben withdrew an update"]
+    assert (await team.ana.post(f"{team.path}/updates", json=correction)).status_code == 409
+    postmortem = await team.ana.get(f"{team.path}/postmortem/file", params={"format": "markdown"})
+    assert "payments fail" not in postmortem.raise_for_status().text
+
+
+async def test_the_lead_is_reminded_once_when_the_next_update_is_due(team):
+    assert await remind(team, 60) == []
+    await team.ben.post(f"{team.path}/updates", json={"text": "Cards fail.", "next_minutes": 15})
+    assert await remind(team, 14) == []
+    assert len(await remind(team, 16)) == len(await remind(team, 60)) == 1
+
+
+@pytest.mark.parametrize("change", ["ended", "milder", "withdrawn", "no reminder"])
+async def test_nobody_is_reminded_unless_an_open_critical_incident_has_promised_an_update(team, change):
+    update = (await post(team, "Cards fail."))["update"]
+    match change:
+        case "ended":
+            await team.ana.post(f"{team.path}/close", json={"reason": "It is over."})
+        case "milder":
+            await team.ana.post(f"{team.path}/edit", json={"severity": "high"})
+        case "withdrawn":
+            await team.ana.delete(f"{team.path}/updates/{update['id']}")
+        case _:
+            await post(team, "This is the last update.", next_minutes=0)
+    assert await remind(team, 60) == []
+    assert (await read_story(team))["next_update_at"] is None
