@@ -179,7 +179,7 @@ def join_late(outage, dan, axe):
 
 
 def resolve_and_assign_follow_ups(outage, ben, axe):
-    fields = {"What needs to be done": FOLLOW_UP, "Owner": "Cleo", "Due date": "2099-02-03"}
+    fields = {"Task": FOLLOW_UP, "Owner": "Cleo", "Due date": "2099-02-03"}
     do(ben, ["More", "Add a follow-up"], fields, "Notifying Cleo.")
     expect(ben.locator("#action-items")).to_contain_text(f"{FOLLOW_UP}Owner: Cleo. Due on 3 Feb 2099.")
     do(ben, ["Resolve"], {"What fixed it?": "We renewed the certificate."}, "Resolved.")
@@ -188,7 +188,7 @@ def resolve_and_assign_follow_ups(outage, ben, axe):
         expect(postmortem).to_contain_text(told)
     expect(postmortem).not_to_contain_text("All payments fail.")
     expect(postmortem.locator("img, i")).to_have_count(0)
-    do(ben, ["Add a follow-up"], {"What needs to be done": "Refund the customers", "Owner": "Ben"}, "Saved")
+    do(ben, ["Add a follow-up"], {"Task": "Refund the customers", "Owner": "Ben"}, "Saved")
     expect(postmortem).to_contain_text("Refund the customers")
     outage.check(ben, axe, "postmortem")
 

@@ -101,7 +101,7 @@ def test_from_the_search_to_the_postmortem(server, viewer, axe):
     expect(page.locator(".postmortem .lane > span")).to_be_visible()
     written = "# Ours, 100 %\n\n<script>x</script>\n\n- [ ] Call them"
     do(page, ["Edit"], {"Markdown": written}, "Saved")
-    expect(page.locator("#action-items li")).to_have_text("Call them")
+    expect(page.locator("#action-items li > p")).to_have_text("Call them")
     expect(page.locator(".postmortem")).to_contain_text("<script>x</script>")
     with page.expect_download() as download:
         press(page, "Download")

@@ -76,8 +76,8 @@ def describe_team(story: Story) -> str:
 
 
 def format_call_line(story: Story) -> str:
-    """Return a message's line with the link to the call, or an empty string if there is no call."""
-    return story.team.call and f"Call: {story.team.call}"
+    """Return a message's line with the link to the call, or nothing if there is none or the incident has ended."""
+    return f"Call: {story.team.call}" if story.team.call and not story.is_over else ""
 
 
 def list_update_lines(story: Story) -> list[str]:

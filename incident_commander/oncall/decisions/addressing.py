@@ -316,7 +316,7 @@ async def write_notifications(
             timeline_body="" if unquoted == sent else f"{unquoted}\n{_QUOTED_MODEL}",
             line=f"{format_incident_line(record, story, alerts, envelope.condition, said)} {summary}".strip(),
             link=link,
-            call="" if phase in ENDED else format_call_line(story),
+            call=format_call_line(story),
             created_at=now,
             round=envelope.round,
             despite_trial_mode=envelope.is_requested,

@@ -122,7 +122,7 @@ def combine_notifications(
     if len(listed) == 1:
         key = "" if first.incident_id == INSTALLATION else first.incident_id
         footer = f"Acknowledge: {links[0]}" if links[0] else ""
-        body = f"{first.body}\n{first.call}" if first.call else first.body
+        body = "\n".join(filter(None, (first.body, first.call)))
         message = first.subject, body, first.severity, first.urgent, first.ending, key, first.acknowledging
         return Message(*message, footer=footer, link=links[0] or first.link, note=note, is_merged=merged_count > 0)
     subject = _subject_of_list(listed, merged_count)

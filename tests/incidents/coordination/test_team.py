@@ -80,7 +80,7 @@ async def test_a_merge_keeps_the_call_the_roles_and_the_follow_ups(team):
     await team.ben.post(f"/api/incidents/{other}/call", json={"link": CALL})
     await team.ben.post(f"/api/incidents/{other}/roles", json={"person": "Ben", "role": "Scribe"})
     await team.ben.post(f"/api/incidents/{other}/action-items", json={"text": "Add an index", "owner": "Ben"})
-    (await team.operator.post(f"{team.path}/merge", json={"other": other, "reason": "Same."})).raise_for_status()
+    (await team.operator.post(f"{team.path}/merge", json={"incident_id": other, "reason": "Same."})).raise_for_status()
     assert (await read_story(team))["team"]["call"] == CALL
     assert await read_team(team) == ("Ana", "", {"Ben": "Scribe"})
     assert (await team.ana.get(f"{team.path}/action-items")).json()["action_items"][0]["owner"] == "Ben"

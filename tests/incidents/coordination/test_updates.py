@@ -120,7 +120,7 @@ async def test_a_public_update_is_corrected_only_after_a_preview_and_can_be_with
     subjects = [message.subject.partition(":")[0] for message in await list_messages(team, "executives")]
     assert subjects == ["Update from Ana", "Correction from Ana", "Ben withdrew an update"]
     assert (await team.ana.post(f"{team.path}/updates", json=correction)).status_code == 409
-    postmortem = await team.ana.get(f"{team.path}/postmortem/file", params={"format": "markdown"})
+    postmortem = await team.ana.get(f"{team.path}/postmortem/file")
     assert "payments fail" not in postmortem.raise_for_status().text
 
 

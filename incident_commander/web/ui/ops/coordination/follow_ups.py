@@ -20,7 +20,7 @@ from incident_commander.web.views.insights.tables import InsightRowView
 from incident_commander.web.views.pages.incident.coordination import FollowUpRow
 
 from ..bulk.state import BulkState
-from ..incident.people import IS_REAL, render_command_button, render_command_dialog, render_icon_label
+from ..incident.people import IS_REAL, MAY_RESPOND, render_command_button, render_command_dialog, render_icon_label
 from ..incident.people_choice import PEOPLE_LIST, render_colleagues_button
 from ..state import LiveState
 
@@ -38,7 +38,7 @@ def render_follow_ups_panel() -> rx.Component:
             IS_REAL & (LiveState.tracker == "") & (LiveState.tab == "postmortem"), rx.el.p(how, class_name="row-meta")
         ),
         name="action-items",
-        aside=rx.cond(IS_REAL, add),
+        aside=rx.cond(MAY_RESPOND, add),
     )
 
 
@@ -51,7 +51,7 @@ def render_follow_up_dialogs() -> rx.Component:
                 "follow-up",
                 title,
                 render_text_area(
-                    "What needs to be done", "text", rows=2, required=True, max_length=MAX_TEXT_LENGTH, read_only=exists
+                    "Task", "text", rows=2, required=True, max_length=MAX_TEXT_LENGTH, read_only=exists
                 ),
                 render_text_field("Owner", "owner", wide=False, max_length=300, list=PEOPLE_LIST),
                 render_text_field("Due date", "due", wide=False, type="date"),
@@ -90,7 +90,7 @@ def _render_follow_up(item: FollowUpRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(item.text),
         rx.cond(item.terms != "", rx.el.p(item.terms, class_name="row-meta")),
-        rx.el.div(rx.cond(IS_REAL, changes), _render_issue_link(item.url), class_name="buttons"),
+        rx.el.div(rx.cond(MAY_RESPOND, changes), _render_issue_link(item.url), class_name="buttons"),
     )
 
 

@@ -8,7 +8,7 @@ from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.ui.components.operator import render_text_field
 from incident_commander.web.ui.components.panels import render_muted_text
 
-from ..incident.people import IS_OPEN, render_call_button, render_command_dialog
+from ..incident.people import IS_OPEN, MAY_RESPOND, render_call_button, render_command_dialog
 from ..incident.people_choice import PEOPLE_LIST, render_colleagues_button, render_people_list
 from ..state import LiveState
 
@@ -31,7 +31,9 @@ def render_team_line() -> rx.Component:
         render_colleagues_button("Assign a role", "role", "link-button"),
         rx.cond(shown.call == "", render_call_button("Add a call", "link-button")),
     )
-    return rx.cond(shown.team != "", rx.el.p(rx.el.span(shown.team), call, rx.cond(IS_OPEN, changes), id="team"))
+    return rx.cond(
+        shown.team != "", rx.el.p(rx.el.span(shown.team), call, rx.cond(IS_OPEN & MAY_RESPOND, changes), id="team")
+    )
 
 
 def render_team_dialogs() -> rx.Component:

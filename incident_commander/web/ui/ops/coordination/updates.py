@@ -32,6 +32,7 @@ from incident_commander.web.views.reports.status.publishing import explain_unpub
 from ..incident.coordination_commands import read_update_form
 from ..incident.people import (
     IS_REAL,
+    MAY_RESPOND,
     render_command_dialog,
     render_prefilled_field,
     render_publish_button,
@@ -83,7 +84,9 @@ def render_updates_panel() -> rx.Component:
         rx.cond(
             shown.earlier, render_expandable("Earlier updates", rx.el.ul(rx.foreach(shown.earlier, _render_update)))
         ),
-        rx.el.div(rx.cond(IS_REAL, buttons), rx.el.span(shown.next_update, class_name="muted"), class_name="buttons"),
+        rx.el.div(
+            rx.cond(MAY_RESPOND, buttons), rx.el.span(shown.next_update, class_name="muted"), class_name="buttons"
+        ),
         id="latest-updates",
         class_name="panel",
     )

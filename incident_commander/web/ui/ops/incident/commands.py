@@ -42,7 +42,7 @@ from incident_commander.web.views.pages.incident.data import IncidentData
 
 from ...operator import Form
 from ..memory_state import read_faulty_link, read_form_cause, read_second_cause
-from .coordination_commands import COORDINATION_COMMANDS, run_coordination_command
+from .coordination_commands import run_coordination_command
 
 DURATIONS = {"1 hour": 60, "15 minutes": 15, "4 hours": 240, "1 day": 1440, "1 week": 10080}
 """The durations in minutes that can be chosen for a snooze or a silence. The first one is the default."""
@@ -90,7 +90,7 @@ async def run_incident_command(
         case "add-responder":
             wanted = ResponderAsked(name=form["name"], message=form["message"])
             return Done((await add_responder(database, routing, key, by, wanted)).notice)
-        case command if command in COORDINATION_COMMANDS:
+        case "note" | "update" | "withdraw-update" | "role" | "call" | "follow-up" | "mark-follow-up":
             return Done(await run_coordination_command(operations, key, by, form))
         case "pin" | "unpin":
             return await _pin(operations, key, by, form, readable)

@@ -15,7 +15,6 @@ from incident_commander.web.views.reports.status.publishing import explain_unpub
 
 from ...operator import Form
 
-COORDINATION_COMMANDS = ("note", "update", "withdraw-update", "role", "call", "follow-up", "mark-follow-up")
 _MARKED = {
     "open": "Reopened the follow-up.",
     "done": "Marked the follow-up as done.",
@@ -24,7 +23,7 @@ _MARKED = {
 
 
 async def run_coordination_command(operations: Operations, key: IncidentId, by: str, form: Form) -> str:
-    """Run one of the `COORDINATION_COMMANDS`, and return a message for the person."""
+    """Run the command in the form's field `do`, and return a message for the person."""
     database, notifications = operations.database, operations.notifications
     match form["do"]:
         case "note":

@@ -126,11 +126,13 @@ def _head() -> rx.Component:
 def _acknowledge() -> rx.Component:
     """Render the Acknowledge button. It turns into plain text when pressed, so a second tap has no effect."""
     head = LiveState.head
+    # While an approval waits, the state beside the severity does not say who has acknowledged.
+    done = rx.fragment("Acknowledged", rx.cond(head.asks, rx.el.small(" by ", head.taken_by)))
     style = rx.cond(head.asks, "secondary acknowledge", "primary acknowledge")
     return rx.cond(
         (head.taken_by == "") | VIEWER_IS_ASKED,
         people.render_command_button(people.render_icon_label("hand", "Acknowledge"), "take", style),
-        rx.el.span(people.render_icon_label("check", "Acknowledged"), class_name="acknowledge"),
+        rx.el.span(people.render_icon_label("check", done), class_name="acknowledge"),
     )
 
 

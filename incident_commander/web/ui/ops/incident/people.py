@@ -10,6 +10,7 @@ from incident_commander.web.ui.components.dialogs import render_dialog, render_d
 from incident_commander.web.ui.components.icons import render_icon
 from incident_commander.web.ui.components.operator import (
     SIGNED_IN,
+    has_viewer_right,
     render_choice_field,
     render_choice_option,
     render_control_error,
@@ -39,6 +40,8 @@ IS_REAL = LiveState.about.kind == "real"
 IS_STORED = IS_REAL | (LiveState.about.kind == "practice")
 IS_OPEN = IS_REAL & ~LiveState.about.ended
 IS_MERGED = IS_REAL & LiveState.head.is_merged
+MAY_RESPOND = IS_REAL & (~SIGNED_IN | has_viewer_right("respond"))
+"""Whether to offer a command. A visitor is asked to sign in after choosing it."""
 _NAMED = ("resolve", "close", "merge")
 """The commands whose dialog shows the incident's title."""
 _ORDERS = ("plan", "order")
@@ -67,7 +70,7 @@ def render_command_button(
     )
 
 
-def render_icon_label(symbol: str, text: rx.Var[str] | str) -> rx.Component:
+def render_icon_label(symbol: str, text: rx.Component | rx.Var[str] | str) -> rx.Component:
     """Render the content of a button with an icon."""
     return rx.fragment(render_icon(symbol), rx.el.span(text))
 
