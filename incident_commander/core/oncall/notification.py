@@ -14,6 +14,9 @@ Phase = Literal["investigating", "needs_person", "needs_approval", "acting", "fi
 PageOutcome = Literal["", "undelivered", "unanswered", "escalated"]
 """What became of a page after its channel had accepted it. It is empty if nothing was reported."""
 
+CALL_PREFIX = "Call: "
+"""The start of a message's line with the link to the call."""
+
 NAMED_PREFIX = "named "
 """The prefix of the key under which a route's record of the alerts that were named is stored among the escalations."""
 
@@ -169,15 +172,12 @@ class Notification(Value):
         timeline_body: What the timeline records instead of `body`, if that has text which not every reader may see.
         line: A one-line version of the message, which is used when several messages are sent together.
         link: The URL of the incident's page. Empty if there is none.
-        call: The line with the link to the call. It is apart from the body, so that it keeps its passcode and is not
-            recorded on the timeline.
         deliveries: The channels that have not accepted the message yet.
         taken: The channels that have accepted the message since its last entry on the timeline.
         recorded: How often the message has been recorded on the timeline.
         round: For a page, the number of completed passes through the escalation chain.
         despite_trial_mode: Whether the message is also sent in trial mode, because no real alert or risk caused it.
         is_trial_notice: Whether the message says that paging is off or on again. Only the latest of these is true.
-        stands_alone: Whether the message is sent even if a newer one with the same subject is waiting.
         note: What a person wrote to the recipient, or the names of other alerts. Texts and calls include it, although
             they leave out the body.
         seen: For a page, the sequence number of the incident's last event when the page was written.
@@ -194,7 +194,6 @@ class Notification(Value):
     timeline_body: str = Field(default="", exclude_if=lambda body: not body)
     line: str
     link: str = ""
-    call: str = Field(default="", exclude_if=lambda call: not call)
     created_at: UtcDatetime
     deliveries: tuple[Delivery, ...]
     taken: tuple[str, ...] = ()
@@ -203,5 +202,4 @@ class Notification(Value):
     despite_trial_mode: bool = Field(default=False, exclude_if=lambda despite: not despite)
     seen: int = Field(default=0, exclude_if=lambda sequence: not sequence)
     is_trial_notice: bool = Field(default=False, exclude_if=lambda is_notice: not is_notice)
-    stands_alone: bool = Field(default=False, exclude_if=lambda stands: not stands)
     note: str = Field(default="", exclude_if=lambda note: not note)

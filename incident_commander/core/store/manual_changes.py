@@ -9,6 +9,8 @@ from ..incident import Incident
 from ..record import IncidentRecord
 from . import Unit
 
+_UNKNOWN_TO_0_6: tuple[EventKind, ...] = ("note.withdrawn", "role.set", "call.set", "action_item.set")
+
 
 class NotPossible(Exception):
     """The incident's state does not allow this change. The message gives the state."""
@@ -47,7 +49,12 @@ async def record_manual_change(
     simulated_at: datetime | None = None,
     key_suffix: str = "",
 ) -> None:
-    """Record a person's change in the ledger. Its timestamp is now, or `simulated_at` for a demo incident."""
+    """Record a person's change in the ledger. Its timestamp is now, or `simulated_at` for a demo incident.
+
+    Raises NotPossible if a worker of version 0.6 is running, and could not read the event.
+    """
+    if kind in _UNKNOWN_TO_0_6 and await unit.has_earlier_worker("0.6"):
+        raise NotPossible("a worker of version 0.6 is still running; try again when the upgrade has finished")
     await unit.ledger.append(
         NewEvent(
             key=f"{incident_id}/{kind}/{secrets.token_hex(8)}{key_suffix}",

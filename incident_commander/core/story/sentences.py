@@ -2,6 +2,7 @@
 
 from ..diagnosis.findings import Diagnosis
 from ..llm.opinion import ModelOpinion
+from ..oncall.notification import CALL_PREFIX
 from ..record import IncidentRecord
 from ..texts.diagnosis_texts import format_evidence_sentence
 from ..texts.messages import format_shortened_list
@@ -77,7 +78,7 @@ def describe_team(story: Story) -> str:
 
 def format_call_line(story: Story) -> str:
     """Return a message's line with the link to the call, or nothing if there is none or the incident has ended."""
-    return f"Call: {story.team.call}" if story.team.call and not story.is_over else ""
+    return CALL_PREFIX + story.team.call if story.team.call and not story.is_over else ""
 
 
 def list_update_lines(story: Story) -> list[str]:

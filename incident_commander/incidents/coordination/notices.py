@@ -46,7 +46,6 @@ async def notify_people(
     news: str,
     body: str,
     channels: Iterable[str] = (),
-    call: str = "",
 ) -> Reach:
     """Queue a message for people and shared channels, except its author `by`, in the caller's transaction.
 
@@ -56,7 +55,6 @@ async def notify_people(
     Args:
         news: The start of the subject, which the incident's title follows.
         channels: Further channels that get the message, by the name of the channel.
-        call: The line with the link to the call.
     """
     routing, now = notifications.routing, get_utc_now()
     readers, others = select_quiet_channels(routing, channels), list[str]()
@@ -73,7 +71,6 @@ async def notify_people(
         "link": link,
         "note": format_as_one_line(body, MAX_NOTE_CHARACTERS),
         "timeline_body": link,
-        "call": call,
     }
     bare = build_installation_notice(
         f"{by or 'Incident Commander'} wrote to you about an incident",
@@ -84,7 +81,7 @@ async def notify_people(
     )
     for message in (whole.updated(texts), bare):
         if message.deliveries:
-            await unit.outbox.add(message.updated({"audience": "stakeholders", "stands_alone": True}))
+            await unit.outbox.add(message.updated({"audience": "stakeholders"}))
     return Reach(notified=tuple(notified), missed=tuple(missed))
 
 

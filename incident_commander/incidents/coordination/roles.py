@@ -35,10 +35,10 @@ async def assign_role(
             return Reach()
         record = await load_real_record(unit, incident_id)
         story = build_message_story(record, may_quote=False)
-        body = "\n".join(filter(None, (draft_update(record), *list_update_lines(story), describe_team(story))))
+        lines = (draft_update(record), *list_update_lines(story), describe_team(story), format_call_line(story))
         news = f"{by} made you the lead" if role == LEAD else f"{by} gave you the role {role}"
-        call = format_call_line(story)
-        return await notify_people(unit, notifications, record.incident, by, [person], news, body, call=call)
+        body = "\n".join(filter(None, lines))
+        return await notify_people(unit, notifications, record.incident, by, [person], news, body)
 
 
 async def set_call_link(database: Database, incident_id: IncidentId, by: str, asked: CallAsked) -> None:

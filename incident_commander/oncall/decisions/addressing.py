@@ -17,6 +17,7 @@ from incident_commander.core.oncall.notification import (
 from incident_commander.core.oncall.responders import ResponderRequest
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
+from incident_commander.core.story import Story
 from incident_commander.core.story.sentences import format_call_line
 from incident_commander.core.texts.model_texts import prepare_opinion_for_message
 
@@ -52,6 +53,7 @@ This avoids paging the same people twice in quick succession.
 _ABOUT_NEWEST_ALERT: tuple[Change, ...] = ("new_alert", "holder_unreachable")
 """The messages that quote the text of the newest alert with their name, because the reader knows the older ones."""
 _QUOTED_MODEL = "The message that was sent also had the model's own title and summary."
+_HAD_CALL = "The message that was sent had the link to the call."
 
 
 @dataclass(slots=True)
@@ -313,10 +315,9 @@ async def write_notifications(
                 approvers=envelope.approvers,
             ),
             body=sent,
-            timeline_body="" if unquoted == sent else f"{unquoted}\n{_QUOTED_MODEL}",
+            timeline_body=_write_timeline_body(sent, unquoted, story),
             line=f"{format_incident_line(record, story, alerts, envelope.condition, said)} {summary}".strip(),
             link=link,
-            call=format_call_line(story),
             created_at=now,
             round=envelope.round,
             despite_trial_mode=envelope.is_requested,
@@ -326,6 +327,14 @@ async def write_notifications(
         )
         notifications.append(_adapt_text(notification, envelope, incident, summary))
     return notifications
+
+
+def _write_timeline_body(sent: str, unquoted: str, story: Story) -> str:
+    """Return a message without what some readers of the timeline may not see, or nothing if they may see all of it."""
+    body = sent if unquoted == sent else f"{unquoted}\n{_QUOTED_MODEL}"
+    if call := format_call_line(story):
+        body = body.replace(call, _HAD_CALL)
+    return "" if body == sent else body
 
 
 def _adapt_text(notification: Notification, envelope: Envelope, incident: Incident, other_alerts: str) -> Notification:

@@ -122,8 +122,7 @@ def combine_notifications(
     if len(listed) == 1:
         key = "" if first.incident_id == INSTALLATION else first.incident_id
         footer = f"Acknowledge: {links[0]}" if links[0] else ""
-        body = "\n".join(filter(None, (first.body, first.call)))
-        message = first.subject, body, first.severity, first.urgent, first.ending, key, first.acknowledging
+        message = first.subject, first.body, first.severity, first.urgent, first.ending, key, first.acknowledging
         return Message(*message, footer=footer, link=links[0] or first.link, note=note, is_merged=merged_count > 0)
     subject = _subject_of_list(listed, merged_count)
     listing = _summarise_list(notifications, listed)
@@ -183,14 +182,14 @@ def _is_page(notification: Notification) -> bool:
 def _topic(notification: Notification) -> IncidentId | str:
     if notification.is_trial_notice:
         return "trial mode"
-    if notification.stands_alone:
-        return f"{notification.subject}\n{notification.body}"
+    if notification.incident_id == INSTALLATION and notification.audience == "stakeholders":
+        return f"{notification.subject}\n{notification.body}"  # What a person wrote is never replaced by a later text.
     return notification.subject if notification.incident_id == INSTALLATION else notification.incident_id
 
 
 def _entry(notification: Notification, acknowledge: str, *, in_detail: bool) -> str:
     parts = (notification.subject, notification.line if in_detail or not notification.link else "")
-    links = (acknowledge and f"Acknowledge: {acknowledge}", notification.link, notification.call)
+    links = (acknowledge and f"Acknowledge: {acknowledge}", notification.link)
     return "\n".join(part for part in (*parts, *links) if part)
 
 

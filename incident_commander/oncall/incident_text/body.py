@@ -16,6 +16,7 @@ from incident_commander.core.story.sentences import (
     describe_fix,
     describe_model_words,
     describe_team,
+    format_call_line,
     list_evidence_lines,
     list_update_lines,
 )
@@ -105,6 +106,7 @@ def format_incident_body(
         *(line for heading, names in (other_alerts or {}).items() for line in list_other_alert_lines(heading, names)),
         describe_team(story),
         f"Incident: {page}",
+        format_call_line(story),
         *(f"{name}: {link}" for name, link in list_annotation_links(alerts, paged_for)),
     )
     return "\n".join(line for line in lines if line)

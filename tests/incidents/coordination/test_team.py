@@ -7,7 +7,6 @@ import pytest
 from incident_commander.core.story import StoryTeam
 from incident_commander.incidents.slack.coordination import post_coordination
 from incident_commander.oncall.channels.slack import Posted, SlackRefused
-from incident_commander.oncall.delivery.batch import combine_notifications
 from tests.web.api.served import webhook
 
 from .conftest import list_messages, read_story
@@ -30,8 +29,8 @@ async def test_a_handover_gives_the_new_lead_the_story_so_far(team):
     page = (await list_messages(team, "ben"))[-1]
     assert page.urgent
     for told in ("The bank is down.", "Lead: Ana, handing over to ben.", "(Communications)", f"Call: {CALL}"):
-        assert told in combine_notifications([page]).body
-    assert "zoom" not in page.body
+        assert told in page.body
+    assert "zoom" not in page.timeline_body
     await team.ben.post(f"{team.path}/take", json={})
     assert await read_team(team) == ("Ben", "", {"Cleo de Vries": "Communications"})
 

@@ -8,7 +8,7 @@ from sqlmodel import col
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import INSTALLATION
-from incident_commander.core.oncall.notification import Notification, NotifiedState
+from incident_commander.core.oncall.notification import CALL_PREFIX, Notification, NotifiedState
 from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.privacy.webhook_urls import hide_earlier_webhook_urls
 
@@ -76,8 +76,11 @@ def _notification(document: str) -> Notification:
 
 
 def _mask(message: Notification) -> Notification:
-    """Mask a message about an incident, because an earlier version may have left it unsent."""
-    if message.incident_id == INSTALLATION:
+    """Mask a message about an incident, because an earlier version may have left it unsent.
+
+    No earlier version wrote one with the link to a call, which needs its passcode.
+    """
+    if message.incident_id == INSTALLATION or (message.timeline_body and f"\n{CALL_PREFIX}" in message.body):
         return message
     texts = {name: hide_earlier_webhook_urls(getattr(message, name)) for name in ("subject", "body", "line")}
     return message.updated({name: redact_secrets(text) for name, text in texts.items()})

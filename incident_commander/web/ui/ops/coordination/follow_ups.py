@@ -50,9 +50,7 @@ def render_follow_up_dialogs() -> rx.Component:
             render_command_dialog(
                 "follow-up",
                 title,
-                render_text_area(
-                    "Task", "text", rows=2, required=True, max_length=MAX_TEXT_LENGTH, read_only=exists
-                ),
+                render_text_area("Task", "text", rows=2, required=True, max_length=MAX_TEXT_LENGTH, read_only=exists),
                 render_text_field("Owner", "owner", wide=False, max_length=300, list=PEOPLE_LIST),
                 render_text_field("Due date", "due", wide=False, type="date"),
                 render_muted_text(
