@@ -38,6 +38,13 @@ class Tried(Value):
     target: ServiceName
 
 
+class FixAttempt(Value):
+    """One run of a fix, and whether it worked. A fix that could not be applied counts as `refuted`."""
+
+    tried: Tried
+    proof: Proof
+
+
 class RememberedVote(Value):
     """A record of whether a voter chose the plan that was carried out, and how confident the voter was."""
 
@@ -62,6 +69,7 @@ class Remembered(Value):
         addressed: The cause that the action was meant to fix, or None if no action ran.
         tried: The action that ran, or None if no action ran.
         votes: The votes of the deciding round, if an action ran.
+        attempts: Every run of a fix, oldest first. It is empty if an earlier version remembered the incident.
     """
 
     outcome: Outcome
@@ -78,6 +86,7 @@ class Remembered(Value):
     tried: Tried | None = None
     proof: Proof = "open"
     votes: tuple[RememberedVote, ...] = ()
+    attempts: tuple[FixAttempt, ...] = Field(default=(), exclude_if=lambda attempts: not attempts)
 
     @property
     def id(self) -> IncidentId:

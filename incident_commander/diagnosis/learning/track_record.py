@@ -7,9 +7,9 @@ import math
 from collections.abc import Sequence
 
 from incident_commander.core.base import IncidentId, Value
-from incident_commander.core.diagnosis.memory import Cause, Memory, Tried
+from incident_commander.core.diagnosis.memory import Cause, Memory, Proof, Remembered, Tried
 from incident_commander.core.fixes.ballot import VOTERS, Voter
-from incident_commander.core.utilities.grouping import group_by
+from incident_commander.core.utilities.grouping import group_pairs
 
 from .calibration import compute_wilson_interval
 
@@ -25,7 +25,8 @@ class Pattern(Value):
             found.
         tried: The action that was taken, or None if there was none.
         known: The number of incidents with a confirmed cause.
-        open: The number of incidents in which it is unknown whether the action worked.
+        proven, refuted, open: How often the action worked, failed, or had an unknown result. It can run several times
+            in one incident.
         mttr_seconds: The mean time to recovery of the resolved incidents, or None if no incident was resolved. Each
             incident is timed on its own clock.
     """
@@ -77,17 +78,25 @@ class Calibration(Value):
 
 
 def summarise_fix_patterns(memories: Sequence[Memory]) -> tuple[Pattern, ...]:
-    """Return every combination of cause and action, the most frequent first."""
-    grouped = group_by(
-        memories,
-        lambda memory: (memory.cause if memory.known else memory.remembered.suspected, memory.remembered.tried),
+    """Return every combination of cause and action, the most frequent first. Each run of a fix counts once."""
+    grouped = group_pairs(
+        ((memory.cause if memory.known else memory.remembered.suspected, tried), (memory, proof))
+        for memory in memories
+        for tried, proof in _list_results(memory.remembered)
     )
     unsorted_patterns = [_pattern(cause, tried, group) for (cause, tried), group in grouped.items()]
     return tuple(sorted(unsorted_patterns, key=lambda each: (-each.count, str(each.cause), str(each.tried))))
 
 
-def _pattern(cause: Cause | None, tried: Tried | None, group: Sequence[Memory]) -> Pattern:
-    proofs = [each.remembered.proof for each in group]
+def _list_results(remembered: Remembered) -> list[tuple[Tried | None, Proof]]:
+    if not remembered.attempts:
+        return [(remembered.tried, remembered.proof)]
+    return [(attempt.tried, attempt.proof) for attempt in remembered.attempts]
+
+
+def _pattern(cause: Cause | None, tried: Tried | None, results: Sequence[tuple[Memory, Proof]]) -> Pattern:
+    proofs = [proof for _, proof in results]
+    group = list({memory.remembered.id: memory for memory, _ in results}.values())
     recovery_times = [each.remembered.outcome.mttr_seconds for each in group]
     times = [seconds for seconds in recovery_times if seconds is not None]
     return Pattern(

@@ -5,7 +5,7 @@ keeps a record of who had the incident forgotten and why.
 """
 
 import asyncio
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 
 from pydantic import BaseModel
@@ -18,6 +18,7 @@ from incident_commander.core.diagnosis.memory import (
     NOTHING_RECALLED,
     Cause,
     Correction,
+    FixAttempt,
     Forgetting,
     Memory,
     Proof,
@@ -41,6 +42,7 @@ from incident_commander.core.settings import MemoryMode
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
+from incident_commander.core.story.fix_run import find_last_run
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.titles import format_capitalised_title
@@ -135,10 +137,13 @@ class LocalMemory:
             payload=outcome.model_dump(mode="json"),
         )
         async with self._database.write() as unit:
-            # Only once: by a second call, a person may have corrected or forgotten it.
-            if await unit.ledger.get(event.key) is None:
-                await unit.ledger.append_once(event)
-                await reindex_incident(unit, outcome.id)
+            if stored := await _find_remembered(unit, outcome.id):
+                # An incident that was reopened is stored again only if another fix has run since.
+                if len(outcome.attempts) <= len(stored.attempts):
+                    return
+                event = event.updated({"key": f"{event.key}/{len(outcome.attempts)}"})
+            await unit.ledger.append_once(event)
+            await reindex_incident(unit, outcome.id)
 
     async def similar(self, symptoms: Sequence[str], limit: int, run: RunId | None) -> tuple[Similar, ...]:
         if self.mode == "off":
@@ -288,7 +293,22 @@ def summarise_for_memory(record: IncidentRecord, alerts: Sequence[Alert]) -> Rem
         tried=Tried(action=plan.action.name, target=plan.action.target) if done and plan and plan.action else None,
         proof=proof,
         votes=_votes(record, plan) if done and plan else (),
+        attempts=tuple(_list_attempts_newest_first(record))[::-1],
     )
+
+
+def _list_attempts_newest_first(record: IncidentRecord) -> Iterator[FixAttempt]:
+    """Yield each fix that was applied or has failed. A dry run or a fix that never started is not an attempt."""
+    while run := find_last_run(record):
+        record = run.before
+        if run.plan.action is None or run.was_refused or not (run.applied_steps or run.has_failed):
+            continue
+        proof: Proof = "open"
+        if run.has_failed:
+            proof = "refuted"
+        elif any(change.payload["to"] == "resolved" for change in run.since.of_kind("incident.status_changed")):
+            proof = "proven"
+        yield FixAttempt(tried=Tried(action=run.plan.action.name, target=run.plan.action.target), proof=proof)
 
 
 def _lead_with_known_fault(diagnosis: Diagnosis | None) -> Hypothesis | None:
@@ -369,10 +389,16 @@ async def read_memory_corrections(
 
 async def reindex_incident(unit: Unit, incident_id: IncidentId) -> None:
     """Index a remembered incident for text search, including its current correction."""
-    if event := await unit.ledger.get(f"{incident_id}/outcome.remembered"):
+    if remembered := await _find_remembered(unit, incident_id):
         corrected, gone = await read_memory_corrections(unit, [incident_id])
         if incident_id not in gone:
-            await _index_outcome(unit, Remembered.model_validate(event.payload), corrected.get(incident_id))
+            await _index_outcome(unit, remembered, corrected.get(incident_id))
+
+
+async def _find_remembered(unit: Unit, incident_id: IncidentId) -> Remembered | None:
+    """Return the newest stored outcome of an incident."""
+    events = await unit.ledger.newest_of(incident_id, ("outcome.remembered",), 1)
+    return Remembered.model_validate(events[0].payload) if events else None
 
 
 def _correction_of(label: CauseLabel) -> Correction:
@@ -400,7 +426,8 @@ async def _read_remembered(unit: Unit, parsed: dict[int, Remembered]) -> list[Re
             remembered[event.sequence] = Remembered.model_validate(event.payload)
     parsed.clear()
     parsed.update(remembered)
-    return [remembered[sequence] for sequence in sorted(remembered)]
+    newest_first = (remembered[sequence] for sequence in sorted(remembered, reverse=True))
+    return list(deduplicate_by_key(newest_first, lambda outcome: outcome.id))[::-1]
 
 
 async def _read_memories(

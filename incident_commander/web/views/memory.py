@@ -122,10 +122,10 @@ def _pattern(pattern: Pattern) -> PatternRow:
     decided = pattern.proven + pattern.refuted
     return PatternRow(
         cause=describe_remembered_cause(pattern.cause),
-        answer=_answer(pattern.tried),
+        answer=describe_tried_action(pattern.tried),
         count=pattern.count,
         acted=pattern.tried is not None,
-        success=f"worked in {pattern.proven} of {text.format_count(decided, 'incident')}"
+        success=f"worked in {pattern.proven} of {text.format_count(decided, 'attempt')}"
         if decided
         else "unknown whether it worked",
     )
@@ -152,13 +152,14 @@ def _window(each: Calibration) -> CalibrationRow:
 
 def _incident(memory: Memory) -> MemoryRow:
     remembered, said = memory.remembered, memory.correction
-    answer = _answer(remembered.tried)
+    last = remembered.attempts[-1] if remembered.attempts else remembered
+    answer = describe_tried_action(last.tried)
     when = "" if remembered.run else f", {remembered.outcome.ended_at:%d %b %H:%M} UTC"
     return MemoryRow(
         incident=remembered.id,
         title=f"{format_shortened_list(remembered.outcome.services, 3) or 'No service'}{when}",
         cause=_describe_diagnosed_cause(remembered),
-        answer=f"{answer}: {PROOF_WORDS[remembered.proof]}" if remembered.tried else answer,
+        answer=f"{answer}: {PROOF_WORDS[last.proof]}" if last.tried else answer,
         correction=f"{describe_remembered_cause(said.cause)}, says {said.by}: {said.reason}" if said else "",
     )
 
@@ -178,5 +179,6 @@ def describe_remembered_cause(cause: Cause | None) -> str:
     return format_cause_title(cause.fault, cause.service) if cause else "Nothing was wrong, or nothing was found"
 
 
-def _answer(tried: Tried | None) -> str:
+def describe_tried_action(tried: Tried | None) -> str:
+    """Describe an action, for example `Restart orders`."""
     return text.describe_action(Action(name=tried.action, target=tried.target)) if tried else "No action was taken"

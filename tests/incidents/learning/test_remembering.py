@@ -7,14 +7,16 @@ import pytest
 from incident_commander.core.base import IncidentId, RunId
 from incident_commander.core.diagnosis.memory import Remembered
 from incident_commander.core.event import INSTALLATION
+from incident_commander.core.record import IncidentRecord
 from incident_commander.core.settings import MemoryMode
 from incident_commander.core.store import Database
 from incident_commander.diagnosis.learning.similar_incidents import MAX_SIMILAR_INCIDENTS
-from incident_commander.incidents.learning.memory import LocalMemory, NotRemembered
+from incident_commander.incidents.learning.memory import LocalMemory, NotRemembered, summarise_for_memory
 from incident_commander.web.views.incident.timeline import build_timeline_row
 from incident_commander.web.views.memory import build_memory_views
 from tests.core.store.databases import Home, opened
 from tests.diagnosis.memories import LEAK, LOOKS, OVERLOAD, remembered
+from tests.web.ui import story
 
 from ..serving import begun, commander, ended
 
@@ -53,6 +55,31 @@ async def test_it_is_there_again_after_a_restart_and_told_twice_it_is_remembered
     for _ in range(2):
         async with opened(tmp_path) as database:
             assert await reached(database, "own", None, remembered("inc-1", proof="proven")) == ["inc-1"]
+
+
+def run_of_fix(ended: str, status: str) -> list[tuple]:
+    """The events of a fix whose action ended in this way, and of the status that followed."""
+    requested, (kind, actor, receipt, at) = (told for told in story.TOLD if told[0].startswith("action."))
+    change = {"from": "open", "to": status, "reason": "the fix has ended"}
+    received = (kind, actor, receipt | {"ended": ended, "applied": ended == "applied"}, at)
+    return [requested, received, ("incident.status_changed", "response", change, at)]
+
+
+@pytest.mark.parametrize("is_reopened", [False, True])
+@pytest.mark.parametrize(("ended", "shown"), [("half_done", "1 of 2 attempts"), ("dry_run", "1 of 1 attempt")])
+async def test_a_second_fix_that_fails_is_counted(tmp_path: Path, is_reopened: bool, ended: str, shown: str) -> None:
+    planned = [told for told in story.TOLD if told[0] in ("diagnosis.made", "plans.proposed", "quorum.reached")]
+    first, second = [*planned, *run_of_fix("applied", "resolved")], run_of_fix(ended, "closed")
+    again = ("inc-1", [*first, *second]) if is_reopened else ("inc-2", [*planned, *second])
+    async with opened(tmp_path) as database:
+        memory = LocalMemory(database, "own")
+        for name, happened in (("inc-1", first), again, again):
+            fields = {"status": happened[-1][2]["to"], "ended_at": story.at(600), "practice_run": None}
+            record = IncidentRecord(story.incident(id=name).updated(fields), story.events(*happened, id=name))
+            await memory.remember(summarise_for_memory(record, ()))
+        live, _ = learned = await memory.summarise_memories()
+    assert live.incidents == (1 if is_reopened else 2)
+    assert [row.success for row in build_memory_views(learned)[0].patterns if row.acted] == [f"worked in {shown}"]
 
 
 async def test_a_correction_is_in_the_ledger_with_name_and_reason_and_decides_what_the_cause_was(
