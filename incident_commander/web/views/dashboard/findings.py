@@ -26,6 +26,8 @@ _SOURCES: dict[AgentName, tuple[Stage, tuple[Signal, ...]]] = {
     "resolution": ("propose", ("cluster", "account", "host")),
 }
 """The stage in which an agent reads telemetry, and the kinds of telemetry that its finding depends on."""
+_PLATFORM_INPUTS = ("hosts", "Kubernetes objects", "AWS resources")
+"""The inputs of an agent's run by which it can judge a fix without metrics."""
 _STATE_OF_FIX: dict[FixState, CardState] = {
     "approve": "warning", "approved": "working", "running": "working", "undoing": "working",
     "recovering": "done", "fixed": "done", "not_needed": "idle",
@@ -64,13 +66,23 @@ def summarise_agent_finding(name: AgentName, record: IncidentRecord, story: Stor
     if unread := _find_unread_source(name, record):
         return _add_unread_source(finding, unread)
     if finding.is_empty and runs and not runs[0].inputs.get("metric series"):
-        return AgentFinding(_BLIND.get(name, finding.text), "incomplete", "No data", setup="metrics")
+        return _explain_missing_metrics(name, finding, runs[0])
     return finding
 
 
 def format_score(probability: float) -> str:
     """Return a probability as a card shows it. It is called a score, because it is not calibrated on a new system."""
     return f"Score {text.format_probability(probability)}"
+
+
+def _explain_missing_metrics(name: AgentName, finding: AgentFinding, run: AgentRun) -> AgentFinding:
+    """Say what an agent without metrics has to go by. It still votes if it has read the state of a platform."""
+    platforms = [kind for kind in _PLATFORM_INPUTS if run.inputs.get(kind)]
+    if name in _BLIND and platforms:
+        basis = f"It has no metrics, so it judges fixes by the state of your {text.join_with_and(platforms)}."
+        return AgentFinding(basis, "incomplete", "No metrics", setup="metrics")
+    label = "No metrics" if platforms else "No data"
+    return AgentFinding(_BLIND.get(name, finding.text), "incomplete", label, setup="metrics")
 
 
 def _find_unread_source(name: AgentName, record: IncidentRecord) -> Gap | None:

@@ -98,6 +98,20 @@ def test_an_agent_without_data_or_with_an_error_says_so_and_states_no_confidence
     assert {card.confidence for card in cards} == {""}
 
 
+def test_an_agent_that_votes_without_metrics_says_what_it_goes_by():
+    def detection(inputs):
+        ran = ("agent.ran", "detection", story.json(story.RUN.updated({"inputs": inputs})), 81)
+        found = ("anomalies.detected", "detection", {"anomalies": [], "evidence": []}, 82)
+        card = build_agent_cards([record([*stage("detect", ran, found), *stage("learn")])])[0]
+        return card.state_text, card.finding
+
+    assert detection({}) == ("No data", "There were no metrics to examine.")
+    assert detection({"hosts": 1}) == (
+        "No metrics",
+        "It has no metrics, so it judges fixes by the state of your hosts.",
+    )
+
+
 def test_work_on_a_real_incident_is_shown_before_work_on_a_newer_practice_incident():
     real = record(RESPONSE[:5], IncidentId("inc-real"), practice_run=None)
     assert {card.incident.id for card in build_agent_cards([record(RESPONSE[:5]), real])[:2]} == {"inc-real"}
