@@ -15,12 +15,12 @@ from .server.operating.startup import exit_if_settings_were_missed, read_server_
 from .server.process import allow_many_connections, switch_threads_often
 from .web.api import create_alert_shortcut, prepare_routes
 from .web.ui.app import create_live_sockets, create_reflex_app
+from .web.ui.finished_demos import RecordingsAndDemos
 from .web.ui.hosting.app import apply_reflex_addresses
 from .web.ui.recordings import Recordings
 from .web.ui.serving import open_page_services
 from .web.views.operations import Operations
 from .web.views.recording.demo_runs import DemoRuns
-from .web.views.recording.folder import RecordingsFolder
 
 COLLECTION_THRESHOLDS = (10_000, 1, 50)
 """The thresholds of Python's garbage collector.
@@ -53,7 +53,7 @@ async def services() -> AsyncIterator[None]:
     require_safe_bind(settings.host, commander.token)
     for warning in (*warn_of_open_intake(settings), *warn_of_open_reading(settings)):
         logging.getLogger(__name__).warning(warning)
-    recordings = Recordings(DemoRuns(), RecordingsFolder(settings.recordings_dir))
+    recordings = Recordings(DemoRuns(), RecordingsAndDemos(settings.recordings_dir))
     prepare_routes(commander.api)
     async with open_page_services(create_live_sockets(app), response, recordings, commander.permission, final=()):
         # Exclude everything loaded so far from garbage collection, which would block the event loop for over 0.1 s.

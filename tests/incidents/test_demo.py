@@ -8,14 +8,24 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
+from incident_commander.core.access import Operator
+from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import IncidentId
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store.repositories.incident_list import ListingMoment
-from incident_commander.demo.runs.demo import CASES
+from incident_commander.demo.replay.recording import Recording, UnreadableRecording
+from incident_commander.demo.runs.demo import CASES, SEEDS
 from incident_commander.incidents.collecting.snapshots import load_alerted
 from incident_commander.incidents.stage_context import load_record
+from incident_commander.web.ui import finished_demos
+from incident_commander.web.ui.finished_demos import RecordingsAndDemos
+from incident_commander.web.ui.operator import CALLER
+from incident_commander.web.ui.services import Services
 from incident_commander.web.views.pages.attention import News, find_newest_announcement
 from incident_commander.web.views.pages.demo import build_demo_views
+from incident_commander.web.views.pages.moved import find_moved_address
+from incident_commander.web.views.recording.proof import verify_recorded_decision
+from incident_commander.web.views.recording.reasoning import build_reasoning_view
 
 from ..core.store.databases import sqlite_home
 from ..http_server import QuietHandler, http_server
@@ -122,6 +132,54 @@ async def test_a_bare_post_is_paced_and_can_be_acknowledged_until_a_program_asks
         await serving.company.reset()
         assert (await handed_over(serving, incident)).incident.status == "closed", "a reset ends the pause"
         assert await serving.operations.demos.running() is None
+
+
+async def test_a_chosen_demo_ends_with_its_saving_and_a_recording_of_that_very_run(home, tmp_path, monkeypatch):
+    async with commander(home, demo_seconds=ENDLESS, operator_token=SecretStr(TOKEN)) as serving:
+        operations, recordings = serving.operations, RecordingsAndDemos(tmp_path)
+        monkeypatch.setattr(finished_demos, "get_running_services", lambda: Services(operations, None))
+        assert set(SEEDS) == set(operations.scenario_names())
+        with pytest.raises(ValueError, match="memory_leak"):
+            await operations.demos.start("meteor")
+        run = await operations.demos.start("memory_leak", quiet=True, until_read=True)
+        incident = await begun(serving, run.id, "detect")
+        (await client_of(serving).post(f"/api/incidents/{incident}/notes", json={"text": "Hm."})).raise_for_status()
+
+        async def open_as(role: str, name: str = incident) -> Recording:
+            caller = CALLER.set(Operator("Ada", "", Rights.of([role], {})))
+            try:
+                return await recordings.open(name)
+            finally:
+                CALLER.reset(caller)
+
+        assert (await panel(serving))[0].saving == ""
+        for name in (incident, "inc-000000000000"):
+            with pytest.raises(UnreadableRecording, match="not a demo incident that has ended"):
+                await open_as("viewer", name)
+        await operations.demos.hurry()
+        await first(serving, lambda: operations.run_report(run.id))
+
+        view, _ = await panel(serving)
+        recording = await open_as("viewer", view.reasoning_href.removeprefix("/transparency?recording="))
+        saved = recording.record.comparison.human_usd - recording.record.comparison.ours_usd
+        assert view.saving == f"The agents saved ${saved:,.0f} compared with a simulated engineer."
+        assert (recording.run.id, recording.run.scenario, recording.incident.id) == (run.id, "memory_leak", incident)
+        assert recording.traces
+        assert verify_recorded_decision(recording).holds
+        assert build_reasoning_view(recording).steps
+        assert find_moved_address(f"/ops/incidents/recording-{incident}?tab=why") == f"{view.href}?tab=why"
+        with pytest.raises(UnreadableRecording, match="may not read demo incidents"):
+            await open_as("viewer:gateway")
+
+
+@pytest.mark.full
+async def test_the_demo_of_every_scenario_ends_with_a_fix_and_a_saving(home):
+    async with commander(home, demo_seconds=0) as serving:
+        for scenario in SEEDS:
+            run = await serving.operations.demos.start(scenario, quiet=True)
+            record = await ended(serving, await begun(serving, run.id, "detect"))
+            assert (run.scenario, record.incident.status) == (scenario, "resolved")
+            assert record.comparison.ours_usd < record.comparison.human_usd
 
 
 @pytest.mark.full

@@ -19,6 +19,9 @@ from ..simulator import DemoCompany
 CASES = (("database_cascade", 3), ("ddos_attack", 2))
 """The scenarios and seeds that demos cycle through. In every case, the agents fix the incident without approval."""
 
+SEEDS = {"api_overload": 3, "memory_leak": 3, "security_breach": 1, "storage_failure": 1} | dict(CASES)
+"""The case that a demo runs for each scenario. The agents fix all of them, some after a simulated approval."""
+
 _LOOK_SECONDS = 0.05
 _MAX_CATCH_UP_SECONDS = 10.0
 
@@ -74,17 +77,23 @@ class Demos:
             demo = await find_newest_demo(unit)
         return demo.run if demo and demo.is_running else None
 
-    async def start(self, *, quiet: bool = False, until_read: bool = False) -> DemoRun | None:
-        """Start a demo and return its run, or None if a demo is already running. See `Pacing` for the arguments."""
+    async def start(self, scenario: str = "", *, quiet: bool = False, until_read: bool = False) -> DemoRun | None:
+        """Start a demo and return its run, or None if a demo is already running. See `Pacing` for the options.
+
+        Without a scenario, the next of `CASES` runs.
+
+        Raises:
+            ValueError: There is no such scenario.
+        """
         async with self._starting:
             async with self.database.read() as unit:
                 last = await find_newest_demo(unit)
             if last and last.is_running:
                 return None
             before = (last.run.scenario, last.run.seed) if last else None
-            scenario, seed = CASES[(CASES.index(before) + 1) % len(CASES) if before in CASES else 0]
+            scenario = scenario or CASES[(CASES.index(before) + 1) % len(CASES) if before in CASES else 0][0]
             pacing = Pacing(seconds=self.seconds, quiet=quiet, until_read=until_read)
-            run = await self.company.start(scenario, seed, pacing=pacing)
+            run = await self.company.start(scenario, SEEDS.get(scenario), pacing=pacing)
             async with self.database.write() as unit:
                 other = await find_newest_demo(unit)  # another worker may have been quicker
                 if first := not (other and other.is_running):

@@ -92,7 +92,7 @@ def build_commander(
         summariser=response.summariser if summarises else None,
         manual=operations.manual,
         operations=operations,
-        recorder=RunRecorder(base.database, environments.company, operations, response.stages, base.voters.public_keys),
+        recorder=RunRecorder(base.database, environments.company, operations, response.stages),
         analysts=base.analysts,
         judges=base.judges,
         verifiers=base.verifiers,

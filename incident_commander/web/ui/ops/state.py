@@ -104,18 +104,20 @@ class OpsState(rx.State):
         return rx.redirect(address.href) if address.page in ("list", "practice", "insights") else None
 
     @rx.event(background=True)
-    async def run_demo(self) -> EventSpec | None:
-        """Show the demo on /ops, starting it first if it is not already running."""
+    async def run_demo(self, scenario: str) -> EventSpec | None:
+        """Show the demo on /ops, starting it first if it is not already running. An empty scenario means any."""
         async with self:
             self.demo_starting, self.demo_problem = True, ""
             elsewhere = self.router.url.path.rstrip("/") != PATH
         problem = ""
         try:
             demos = get_running_services().operations.demos
-            if await demos.running() is None:
+            if (running := await demos.running()) is None:
                 async with get_access_service().place_for_a_run(CALLER.get()):
-                    await demos.start(quiet=True)
-        except (TooManyRuns, NotRunning) as error:
+                    await demos.start(str(scenario), quiet=True)
+            elif scenario not in ("", running.scenario):
+                problem = "Another demo is still running. Choose the scenario again when it has ended."
+        except (TooManyRuns, NotRunning, ValueError) as error:
             problem = f"The demo did not start: {error}."
         except Exception as error:  # show any error to the viewer, and enable the control again
             log.exception("the demo did not start")

@@ -5,7 +5,7 @@ from typing import Literal
 
 from incident_commander.core.base import Value
 from incident_commander.core.earlier_wording.reasons import update_stored_wording
-from incident_commander.core.record import IncidentRecord
+from incident_commander.core.record import Comparison, IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.telemetry import MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
@@ -33,7 +33,8 @@ class DemoStep(Value):
 class RecentDemoView(Value):
     """The current or recent demo.
 
-    `state` is empty if there is no demo. `href` is empty until the demo has an incident.
+    `state` is empty if there is no demo. `href` is empty until the demo has an incident. `saving` and
+    `reasoning_href` are empty until its run has ended and its costs are known.
     """
 
     state: Literal["", "running", "resolved", "ended"] = ""
@@ -41,6 +42,8 @@ class RecentDemoView(Value):
     href: str = ""
     steps: tuple[DemoStep, ...] = ()
     sentence: str = ""
+    saving: str = ""
+    reasoning_href: str = ""
 
 
 async def build_demo_views(
@@ -64,8 +67,19 @@ async def build_demo_views(
             "sentence": _sentence(record),
         }
     )
+    if demo.run.ended and (costs := record.comparison):
+        reasoning = f"/transparency?recording={incident.id}"
+        view = view.updated({"saving": _describe_saving(costs), "reasoning_href": reasoning})
     trace = await load_alerted(unit, incident.id)
     return view, _plot(record, trace) if trace else ChartView()
+
+
+def _describe_saving(costs: Comparison) -> str:
+    saved_usd = costs.human_usd - costs.ours_usd
+    amount = text.format_whole_usd(abs(saved_usd))
+    if saved_usd < 0:
+        return f"The incident cost {amount} more than with a simulated engineer."
+    return f"The agents saved {amount if saved_usd else 'nothing'} compared with a simulated engineer."
 
 
 def _steps(record: IncidentRecord) -> tuple[DemoStep, ...]:

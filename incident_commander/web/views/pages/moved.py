@@ -1,8 +1,9 @@
 """The page addresses of released versions that have moved. Bookmarks and sent messages still contain them."""
 
+import re
 from urllib.parse import parse_qsl, urlencode, urlsplit, urlunsplit
 
-from .address import PATHS, build_incident_href
+from .address import INCIDENTS, PATHS, RECORDING, build_incident_href
 
 MOVED: dict[str, dict[str, str]] = {
     "/ops/automation": {
@@ -19,6 +20,8 @@ MOVED: dict[str, dict[str, str]] = {
     },
 }
 """The present address of each tab of a page that no longer exists. The empty name stands for any other tab."""
+INCIDENT_ID = re.compile(r"inc-[0-9a-f]{12}")
+"""Matches the name under which /transparency shows a finished demo. Its incident has a page of its own."""
 
 
 def find_moved_address(url: str) -> str | None:
@@ -30,6 +33,8 @@ def find_moved_address(url: str) -> str | None:
     path, parameters = old.path.rstrip("/"), dict(parse_qsl(old.query))
     if path == PATHS["list"] and "incident" in parameters:
         return build_incident_href(parameters["incident"])
+    if INCIDENT_ID.fullmatch(recorded := path.removeprefix(f"{INCIDENTS}{RECORDING}")):
+        return urlunsplit(("", "", build_incident_href(recorded), old.query, old.fragment))
     if path not in MOVED:
         return None
     tabs = MOVED[path]

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from pydantic import TypeAdapter
 
-from incident_commander.core.base import RunId, Value
+from incident_commander.core.base import IncidentId, RunId, Value
 from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
 from incident_commander.core.event import INSTALLATION, Actor, Event
 from incident_commander.core.files.toml import read_toml
@@ -25,7 +25,7 @@ from incident_commander.core.store import Database
 from incident_commander.core.telemetry import MetricSeries, Window
 from incident_commander.core.utilities.activity import wait_for_event
 from incident_commander.demo.replay.metric_traces import select_metric_traces
-from incident_commander.demo.replay.recording import AssumedFigure, Producer, Recording
+from incident_commander.demo.replay.recording import AssumedFigure, Producer, Recording, UnreadableRecording
 from incident_commander.demo.replay.run_report import RunReport
 from incident_commander.demo.simulator import Assumptions, DemoCompany, load_assumptions
 from incident_commander.demo.simulator.scenarios import Scenario, get_scenario
@@ -35,6 +35,7 @@ from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.stages import Stages
 from incident_commander.incidents.summaries.making import summarise_case, trim_summary_for_recording
 
+from ..limited import redact_record
 from ..operations import Operations
 from ..progress import VOTING, ProgressReport, Step, build_step_start_progress, convert_event_to_progress
 from ..vote.rounds import build_vote
@@ -65,7 +66,6 @@ class RunRecorder:
     company: DemoCompany
     operations: Operations
     stages: Stages
-    public_keys: Callable[[], Mapping[Voter, str]]
 
     async def record(
         self,
@@ -94,41 +94,74 @@ class RunRecorder:
 
     async def _recording(self, report: RunReport, scraped: Sequence[MetricSeries], diagnosed: Case | None) -> Recording:
         record = await load_record(self.database, report.incident_id) if report.incident_id else None
+        recording = await _build_recording(self.operations, report, record, scraped)
+        if record is None:
+            return recording.add_digest()
         async with self.database.read() as unit:
-            run = await unit.practice.get(report.run_id)
-            installation = await unit.ledger.of_incident(INSTALLATION) if record else ()
-        scenario = get_scenario(run.scenario)
-        return Recording(
-            recorded_at=datetime.now(UTC),
-            versions={
-                "incident-commander": RELEASE.version,
-                "python": platform.python_version(),
-                "numpy": version("numpy"),
-            },
-            title=scenario.title,
-            description=_description(scenario),
-            run=run,
-            report=report,
-            incident=record.incident if record else None,
-            events=_together(record.events, installation) if record else (),
-            public_keys=dict(self.public_keys()),
-            answer=await self.company.answer(run.id),
-            baseline=await self.company.baseline(run.scenario, run.seed),
-            courses=await self.company.courses(
-                run.id, record.predictions if record else (), record.incident if record else None
-            ),
-            assumptions=_assumed_figures(self.company.assumptions),
-            traces=select_metric_traces(record, scraped, self.company.assumptions.scrape_interval_seconds.value)
-            if record
-            else (),
-            summary=await self._summary(diagnosed, record) if diagnosed and record else None,
-            producers=_producers_of(record) if record else (),
-        ).add_digest()
+            installation = await unit.ledger.of_incident(INSTALLATION)
+        summary = await self._summary(diagnosed, record) if diagnosed else None
+        return recording.updated({"events": _together(record.events, installation), "summary": summary}).add_digest()
 
     async def _summary(self, case: Case, record: IncidentRecord) -> TelemetrySummary:
         return trim_summary_for_recording(
             (await self.stages.analysts.examine(summarise_case, case, record.diagnosis)).value
         )
+
+
+async def record_finished_demo(operations: Operations, incident_id: IncidentId) -> Recording:
+    """Return the recording of a demo incident that has run on this installation.
+
+    It has no events of the installation, and nothing that is shown only to people who are signed in.
+
+    Raises:
+        UnreadableRecording: There is no such demo incident, or its run has not ended.
+    """
+    async with operations.database.read() as unit:
+        incident = await unit.incidents.find(incident_id)
+    run_id = incident.practice_run if incident else None
+    report = await operations.run_report(run_id) if run_id else None
+    if report is None or report.incident_id != incident_id:
+        raise UnreadableRecording(f"{incident_id} is not a demo incident that has ended; run one on /ops")
+    record = redact_record(await load_record(operations.database, incident_id), None)
+    environment = await operations.company.environment(report.run_id)
+    window = Window(start=record.incident.began_at - LOOKBACK, end=await environment.clock.now())
+    recording = await _build_recording(operations, report, record, await environment.metrics.metrics(window))
+    return recording.updated({"recorded_at": recording.run.started_at}).add_digest()
+
+
+async def _build_recording(
+    operations: Operations, report: RunReport, record: IncidentRecord | None, scraped: Sequence[MetricSeries]
+) -> Recording:
+    """Return the recording of a run without its digest. `record` is None if no alert fired."""
+    company = operations.company
+    async with operations.database.read() as unit:
+        run = await unit.practice.get(report.run_id)
+    scenario = get_scenario(run.scenario)
+    return Recording(
+        recorded_at=datetime.now(UTC),
+        versions={
+            "incident-commander": RELEASE.version,
+            "python": platform.python_version(),
+            "numpy": version("numpy"),
+        },
+        title=scenario.title,
+        description=_description(scenario),
+        run=run,
+        report=report,
+        incident=record.incident if record else None,
+        events=record.events if record else (),
+        public_keys=dict(operations.public_keys()),
+        answer=await company.answer(run.id),
+        baseline=await company.baseline(run.scenario, run.seed),
+        courses=await company.courses(
+            run.id, record.predictions if record else (), record.incident if record else None
+        ),
+        assumptions=_assumed_figures(company.assumptions),
+        traces=select_metric_traces(record, scraped, company.assumptions.scrape_interval_seconds.value)
+        if record
+        else (),
+        producers=_producers_of(record) if record else (),
+    )
 
 
 def _together(events: tuple[Event, ...], installation: tuple[Event, ...]) -> tuple[Event, ...]:
@@ -250,12 +283,8 @@ def _methods() -> dict[Actor, _Method]:
 
 
 def _producers_of(record: IncidentRecord) -> tuple[Producer, ...]:
-    """Return a `Producer` for each actor in the record, in order of first appearance.
-
-    Raises:
-        KeyError: An actor is not described in `producers.toml`.
-    """
-    actors = dict.fromkeys(event.actor for event in record.events)
+    """Return a `Producer` for each actor in the record, in order of first appearance. People have none."""
+    actors = dict.fromkeys(event.actor for event in record.events if event.actor in _methods())
     simulated = Provenance(kind="simulated", source="local")
     return tuple(
         Producer(
