@@ -12,6 +12,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from incident_commander.core.alert import Severity
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.llm.requests import (
+    LOCAL_CATEGORIES,
     Analysis,
     Asked,
     Draft,
@@ -33,41 +34,6 @@ from .reasoner import Reasoner, UnusableAnswer, fall_back_to
 T = TypeVar("T")
 F = TypeVar("F", bound=BaseModel)
 
-LOCAL_CATEGORIES: Mapping[FaultKind, PatternCategory | None] = {
-    "connection_pool_exhaustion": "Database",
-    "memory_leak": "Application",
-    "overload": "Infrastructure",
-    "bad_deploy": "Application",
-    "disk_full": "Infrastructure",
-    "node_failure": "Infrastructure",
-    "dependency_failure": "Network",
-    "attack_traffic": "Security",
-    "credential_compromise": "Security",
-    "certificate_expiry": "Network",
-    "noisy_neighbour": "Infrastructure",
-    "bad_data": "Application",
-    "quota_exhaustion": "Infrastructure",
-    "service_down": "Infrastructure",
-    "network_fault": "Infrastructure",
-    "bad_config": "Application",
-    "lock_contention": "Database",
-    "slow_queries": "Database",
-    "queue_backlog": "Application",
-    "slow_instance": "Infrastructure",
-    "resource_leak": "Application",
-    "cache_failure": "Infrastructure",
-    "authentication_failure": "Security",
-    "clock_skew": "Infrastructure",
-    "unschedulable": "Infrastructure",
-    "image_pull_failure": "Infrastructure",
-    "probe_failure": "Application",
-    "out_of_memory": "Application",
-    "routing_misconfiguration": "Network",
-    "volume_failure": "Infrastructure",
-    "control_plane_failure": "Infrastructure",
-    "unknown": None,
-}
-"""The category of each kind of fault, for the local fallback."""
 MAX_OBSERVATIONS = 60
 MAX_SUSPICIONS = 3
 MAX_DRAFT_LENGTH = 4_000

@@ -1,5 +1,6 @@
 """Defines the requests to AI services and their answers. The answers are advisory only."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Generic, Literal, TypeVar
 
@@ -15,6 +16,41 @@ from .usage import ReasoningTask, Usage
 T_co = TypeVar("T_co", covariant=True)
 
 PatternCategory = Literal["Database", "Network", "Application", "Infrastructure", "Security"]
+LOCAL_CATEGORIES: Mapping[FaultKind, PatternCategory | None] = {
+    "connection_pool_exhaustion": "Database",
+    "memory_leak": "Application",
+    "overload": "Infrastructure",
+    "bad_deploy": "Application",
+    "disk_full": "Infrastructure",
+    "node_failure": "Infrastructure",
+    "dependency_failure": "Network",
+    "attack_traffic": "Security",
+    "credential_compromise": "Security",
+    "certificate_expiry": "Network",
+    "noisy_neighbour": "Infrastructure",
+    "bad_data": "Application",
+    "quota_exhaustion": "Infrastructure",
+    "service_down": "Infrastructure",
+    "network_fault": "Infrastructure",
+    "bad_config": "Application",
+    "lock_contention": "Database",
+    "slow_queries": "Database",
+    "queue_backlog": "Application",
+    "slow_instance": "Infrastructure",
+    "resource_leak": "Application",
+    "cache_failure": "Infrastructure",
+    "authentication_failure": "Security",
+    "clock_skew": "Infrastructure",
+    "unschedulable": "Infrastructure",
+    "image_pull_failure": "Infrastructure",
+    "probe_failure": "Application",
+    "out_of_memory": "Application",
+    "routing_misconfiguration": "Network",
+    "volume_failure": "Infrastructure",
+    "control_plane_failure": "Infrastructure",
+    "unknown": None,
+}
+"""The category of each kind of fault, for the local fallback."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import cached_property
 
@@ -51,6 +51,7 @@ from ..setup.allowed_fixes import AllowedFixes
 from ..setup.drill.service import Drills
 from ..setup.self_test.service import SelfTests
 from ..setup.service import Setup
+from .dashboard.server_load import LoadMeter
 from .incident.conversations import Conversations
 from .reports.status.file import StatusFile
 from .usage import UsageReports
@@ -104,6 +105,7 @@ class Operations:
     ledger_verifier: LedgerVerifier
     teams: Mapping[str, Sequence[str]]
     status_file: StatusFile | None = None
+    load_meter: LoadMeter = field(default_factory=LoadMeter)
 
     @cached_property
     def results(self) -> LedgerResults:

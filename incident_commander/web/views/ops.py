@@ -16,6 +16,7 @@ from .charts import ChartView
 from .dashboard.cards import AgentCard, IncidentLink
 from .dashboard.health import HealthSummary
 from .dashboard.key_figures import KeyFigure
+from .dashboard.server_load import ServerLoad
 from .dashboard.situation import OutageView, StatusBand
 from .dashboard.tiles import Tile
 from .incident.alerts import AlertsView, IncidentAlertRow, RuleRow
@@ -199,6 +200,7 @@ class OpsView(Value):
     tiles: tuple[Tile, ...] = ()
     only_demo: bool = False
     health_summary: HealthSummary = HealthSummary()
+    server_load: ServerLoad = ServerLoad()
 
     real_actions: RealActions = RealActions()
     agents: tuple[AgentRow, ...] = ()

@@ -39,7 +39,7 @@ async def test_the_model_is_untested_until_it_answers_and_never_appears_as_aws(t
             server.script = lambda sent: READY
             (call,) = (await turn(team.commander.model.services)).used
             usage, reported = await operations.usage.report(), (await team.operator.get("/api/usage")).json()
-            tile = build_ai_tiles(AiWork(operations.ai_services, (), usage, (), (), ()))[-1]
+            tile = build_ai_tiles(AiWork(operations.ai_services, (), usage, ()))[-1]
             page = build_ai_view(AiState(operations.ai_services, (), usage))
 
             server.script = refusing
@@ -49,7 +49,7 @@ async def test_the_model_is_untested_until_it_answers_and_never_appears_as_aws(t
     tokens = tested + call.input_tokens + call.output_tokens
     assert reported["day_tokens"] == {"limit": 2_000_000, "used": tokens}
     assert [row["service"] for row in reported["figures"]["worlds"][0]["calls"]] == ["OpenAI-compatible"]
-    assert (tile.name, tile.source, tile.value) == ("model", "Endpoint", f"{tokens:,} tokens today")
+    assert (tile.name, tile.source, tile.value) == ("bedrock", "Endpoint", f"{tokens:,} tokens today")
     assert [row.name for row in page.services if row.state == "ok"] == ["OpenAI-compatible"]
     assert ([row.model for row in page.worlds[0].models], page.models_how) == (["scripted"], "")
     assert (failing.state, "Check IC_AI_API_KEY." in failing.detail, KEY in failing.detail) == ("degraded", True, False)

@@ -2,12 +2,11 @@
 
 import reflex as rx
 
-from incident_commander.web.views.dashboard.tiles import Tile
+from incident_commander.web.views.dashboard.tiles import Tile, TileLine
 from incident_commander.web.views.pages.address import PATHS
 
 from ..components.badges import render_chip
 from ..components.icons import render_icon
-from ..components.panels import render_fact
 from ..ops.state import LiveState
 from ..reflex_internals import create_row_list_var
 
@@ -15,11 +14,7 @@ _TILES = {
     "q-business": ("Q Business", "book-open", "ai"),
     "nova": ("Nova", "zap", "ai"),
     "memory": ("Agent memory", "brain", "memory"),
-    "bedrock": ("Bedrock usage", "gauge", "ai"),
-    "model": ("Model usage", "gauge", "ai"),
-    "local-search": ("Similar incidents", "book-open", "memory"),
-    "local-analysis": ("Built-in checks", "zap", "agents"),
-    "no-model": ("Model usage", "gauge", "ai"),
+    "bedrock": ("Bedrock", "gauge", "ai"),
 }
 """The title and icon of each tile, and the tab that shows the tile's details."""
 
@@ -45,21 +40,25 @@ def _tile(tile: Tile) -> rx.Component:
     )
     return rx.el.li(
         rx.el.header(rx.el.h2(rx.match(tile.name, *titles, rx.fragment())), render_chip(tile.source, tile.source)),
+        rx.el.p(tile.origin, class_name="tile-origin"),
         rx.el.p(
             rx.cond(tile.value != "", tile.value, "No data yet"),
             rx.cond(tile.practice, render_chip("Demo", "simulated", "clock")),
             class_name="tile-value",
             data_known=tile.value != "",
         ),
-        # The note of a local tile only describes it, but that of a connected service qualifies its figure.
-        rx.cond(tile.source != "Local", rx.el.p(tile.note, class_name="tile-note")),
-        rx.el.dl(rx.foreach(tile.lines, lambda line: render_fact(line.name, line.value))),
-        title=tile.note,
+        rx.cond(tile.note != "", rx.el.p(tile.note, class_name="tile-note")),
+        rx.el.dl(rx.foreach(tile.lines, _line)),
         class_name="tile",
         data_tile=tile.name,
         data_practice=tile.practice,
         key=tile.name,
     )
+
+
+def _line(line: TileLine) -> rx.Component:
+    name = rx.cond(line.href != "", rx.el.a(line.name, href=line.href), line.name)
+    return rx.el.div(rx.el.dt(name, title=line.name), rx.el.dd(line.value))
 
 
 def _health() -> rx.Component:
@@ -68,6 +67,12 @@ def _health() -> rx.Component:
         rx.el.span(class_name="dot", aria_hidden="true"),
         rx.el.a("System health: ", health.text, href=PATHS["system"]),
         rx.cond(health.state == "ok", rx.el.span(health.note)),
+        rx.el.span(
+            rx.el.span("Server CPU: ", LiveState.server_load.cpu),
+            rx.el.span("Server memory: ", LiveState.server_load.memory),
+            title="These figures are for the server's main process, without the processes that it starts.",
+            class_name="server-load",
+        ),
         class_name="health-line",
         data_state=health.state,
     )

@@ -12,7 +12,6 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.story import STORY_EVENTS, Story
 
-from ..board import AGENT_RUNS
 from ..limited import redact_events
 from ..operations import Operations
 from ..operator import build_fault_rows, build_quarantine_rows
@@ -24,7 +23,7 @@ from .cards import add_risk_to_card, build_agent_cards, find_followed_incident, 
 from .health import HealthSummary, build_health_summary
 from .key_figures import build_key_figures
 from .situation import DashboardSituation, add_urgent_risks
-from .tiles import AiWork, build_ai_tiles
+from .tiles import MAX_SIMILAR_INCIDENTS, AiWork, CurrentIncident, Tile, build_ai_tiles
 from .vote import summarise_latest_vote
 
 REFRESH_SECONDS = 14.0
@@ -38,7 +37,6 @@ MAX_RUNNING_INCIDENTS = 4
 """The number of running incidents that the dashboard tracks, in addition to the incidents with the latest findings."""
 MAX_EVENTS = 200
 """The number of recent events that are read for an incident. This is enough for eight voting rounds."""
-_RECALLS = 5
 _MODEL_STEPS = 12
 """How many of a model's newest steps are read. Steps are large, and the card shows only a few."""
 
@@ -51,7 +49,8 @@ _LEADS: tuple[EventKind, ...] = (
 For each kind, the incident with the newest event of that kind is a candidate for display.
 """
 _ALSO_READ: tuple[EventKind, ...] = (
-    "agent.ran", "incident.opened", "incident.taken", "incident.released", "incident.handed_over",
+    "agent.ran", "incident.opened", "incident.taken", "incident.released", "incident.handed_over", "memory.recalled",
+    "counsel.given",
 )  # fmt: skip
 _READ = tuple(dict.fromkeys((*(kind for kind in _LEADS if kind not in MODEL_EVENTS), *STORY_EVENTS, *_ALSO_READ)))
 _ENDINGS: tuple[EventKind, ...] = ("postmortem.written", "outcome.remembered")
@@ -81,6 +80,8 @@ class Dashboard:
         self._records: dict[IncidentId, IncidentRecord] = {}
         self._stories: dict[IncidentId, Story] = {}
         self._work = self._totals = OpsView()
+        self._ai_work: AiWork | None = None
+        self._current: CurrentIncident | None = None
         self._refresh_at = self._totals_rest_until = 0.0
         self._totals_outdated = False
 
@@ -103,6 +104,7 @@ class Dashboard:
                     await self._follow(unit, changed, refresh)
             if outdated:
                 self._work = await self._read_work()
+                self._current = await self._read_current_incident()
             urgent = self._situation.urgent
             if urgent in self._records and (refresh or urgent in changed):
                 is_paged = refresh or "update.published" in news
@@ -119,7 +121,11 @@ class Dashboard:
                 band = add_urgent_risks(band, risks, now)
                 busy = [key for key, record in self._records.items() if key == urgent or is_running(record)]
                 cards = tuple(add_risk_to_card(card, risks[0], now, busy) for card in cards)
-            return self._work | self._totals | OpsView(cards=cards, band=band, outage=outage, outage_plot=plot)
+            latest = OpsView(cards=cards, tiles=self._build_tiles(), band=band, outage=outage, outage_plot=plot)
+            return self._work | self._totals | latest
+
+    def _build_tiles(self) -> tuple[Tile, ...]:
+        return build_ai_tiles(self._ai_work, self._current) if self._ai_work else ()
 
     async def _changes_totals(self, unit: Unit, news: dict[EventKind, tuple[int, IncidentId]]) -> bool:
         """Return whether the totals must be reloaded.
@@ -181,20 +187,27 @@ class Dashboard:
             quarantined=quarantined,
         )
 
+    async def _read_current_incident(self) -> CurrentIncident | None:
+        """Return the incident that the agents' cards are about. Viewers with limited access get no tiles for it."""
+        record = self._records.get(IncidentId(self._work.followed.id))
+        if record is None or self._within is not None:
+            return None
+        async with self._operations.database.read() as unit:
+            similar = [await unit.incidents.find(past) for past, _ in record.recalled.similar[:MAX_SIMILAR_INCIDENTS]]
+        return CurrentIncident(record, self._find_story(record), {past.id: past.title for past in similar if past})
+
     async def _read_totals(self) -> OpsView:
         operations, now, shown = self._operations, datetime.now(UTC), self._totals.key_figures
         if self._within is not None:
             figures = await build_key_figures(operations.results, now, self._within, shown=shown)
-            return OpsView(key_figures=figures, tiles=(), only_demo=False, health_summary=HealthSummary())
+            return OpsView(key_figures=figures, only_demo=False, health_summary=HealthSummary())
         async with operations.database.read() as unit:
-            runs = await unit.ledger.recent("agent.ran", AGENT_RUNS)
             real = await unit.incidents.any_real()
-            recalls = await unit.ledger.recent("memory.recalled", _RECALLS)
         usage, learned = await operations.usage.report(), await operations.memory.load_totals()
-        work = AiWork(operations.ai_services, operations.paused_ai_services(), usage, learned, runs, recalls)
+        self._ai_work = AiWork(operations.ai_services, operations.paused_ai_services(), usage, learned)
         return OpsView(
             key_figures=await build_key_figures(operations.results, now, is_demo=not real, shown=shown),
             only_demo=not real,
-            tiles=build_ai_tiles(work),
+            server_load=operations.load_meter.measure(),
             health_summary=build_health_summary(await operations.health()),
         )

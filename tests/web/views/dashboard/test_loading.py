@@ -75,6 +75,20 @@ async def test_a_role_for_some_services_sees_nothing_of_the_others(team):
         assert "billing" not in view.model_dump_json()
 
 
+async def test_the_search_panel_follows_the_current_incident_and_names_the_similar_one(team):
+    database, pages = team.commander.database, Pages(team.commander.operations, None)
+    past = await team.incident("cart")
+    await close(team, past)
+    current = await team.incident("billing")
+    await respond(team, current)
+    assert (await pages.dashboard()).tiles[0].value == "No similar incident"
+    async with database.write() as unit:
+        await record_manual_change(unit, current, "memory.recalled", "memory", {"similar": [[past, 0.75]]})
+        title = (await unit.incidents.get(past)).title
+    (line,) = (await pages.dashboard()).tiles[0].lines
+    assert (line.name, line.value, line.href) == (title, "75% match", f"/ops/incidents/{past}")
+
+
 async def test_alerts_cost_few_queries_and_totals_are_read_when_an_incident_ends(team, monkeypatch):
     monkeypatch.setattr(reading, "TOTALS_REST_FACTOR", 0)
     monkeypatch.setattr(reading, "REFRESH_SECONDS", 3600)
