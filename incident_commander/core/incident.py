@@ -5,7 +5,7 @@ from typing import Literal, Self, get_args
 
 from pydantic import Field
 
-from .alert import AlertSource, Severity
+from .alert import URGENT, AlertSource, Severity
 from .base import IncidentId, RunId, ServiceName, UtcDatetime, Value
 from .diagnosis.findings import Verdict
 from .diagnosis.risk import Risk
@@ -79,6 +79,7 @@ class Incident(Value):
             reserved for fixes by the agents.
         held_open: Whether a person reopened the incident although no alert was firing. Such an incident does not end
             automatically.
+        is_paged: Whether a route has paged somebody although the severity was not urgent.
         public: Whether /transparency lists the incident for visitors who are not signed in.
         former_services: The services under the names that earlier versions gave them, or None if no name has changed.
         origins: Each service with the `original_service` of its alerts. Empty if no service was split or joined.
@@ -107,6 +108,7 @@ class Incident(Value):
     snoozed_until: UtcDatetime | None = None
     pinned: tuple[Literal["title", "severity"], ...] = ()
     held_open: bool = False
+    is_paged: bool = Field(default=False, exclude_if=lambda is_paged: not is_paged)
     public: bool = False
     silenced_until: UtcDatetime | None = None
     fixed_by_hand: bool = False
@@ -132,6 +134,11 @@ class Incident(Value):
             return SELF_TEST
         return FIX_AHEAD if self.risk else get_environment_traits(self.practice_run)
 
+    @property
+    def awaits_acknowledgement(self) -> bool:
+        """Whether the incident is one that pages people, and nobody has acknowledged it."""
+        return (self.severity in URGENT or self.is_paged) and self.traits.staffed and not self.taken_by
+
     def names_of(self, service: ServiceName) -> tuple[ServiceName, ...]:
         """Return a service's name, followed by the former names that it may have had in this incident."""
         originals = {name for each in self.services for name in self.original_names(each)}
@@ -152,4 +159,4 @@ class Incident(Value):
     def reopened(self, *, held_open: bool = False) -> Self:
         """Return a reopened copy of this ended incident."""
         opened = {"status": "open", "ended_at": None, "silenced_until": None, "fixed_by_hand": False}
-        return self.updated({**opened, "held_open": held_open})
+        return self.updated({**opened, "held_open": held_open, "is_paged": False})

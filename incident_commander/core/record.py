@@ -4,7 +4,7 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
 
 - `incident.status_changed`: `{from, to, reason}`, plus `began_at` if an alert reopened the incident, or
   `silenced_until` if a person closed it while alerts were firing, or `fix_of` if it is escalated because a fix of
-  that merged incident went wrong;
+  that merged incident went wrong, or `cleared_at` if the end of its last alert was reported late;
   `stage.started`: `{stage, round}`;
   `stage.finished`: `{stage, round, next, wall_ms, clock_seconds, gaps: [Gap], error}`, plus `verdict: FixVerdict` after
   a verification and `setback` if people were paged about the fix; `agent.ran`: AgentRun
@@ -63,7 +63,7 @@ from pydantic import Field, TypeAdapter
 
 from .base import Digest, Fingerprint, UtcDatetime, Value
 from .diagnosis.findings import Anomaly, Diagnosis, Evidence, Impact, Prediction, PredictionOutcome
-from .diagnosis.labels import CauseLabel
+from .diagnosis.labels import CauseLabel, StatedFault
 from .diagnosis.memory import NOTHING_RECALLED, Recalled
 from .event import Event, EventKind
 from .fixes.ballot import FIRST_ROUND, Judgement, Round, SignedBallot, Tally, Voter
@@ -214,6 +214,21 @@ class IncidentRecord:
     def diagnosis(self) -> Diagnosis | None:
         """The incident's diagnosis, or None if it has not been made yet."""
         return self._value(Diagnosis, "diagnosis.made")
+
+    @property
+    def accepted_diagnosis(self) -> Diagnosis | None:
+        """Like `diagnosis`, but None if a person has stated another cause."""
+        diagnosis = self.diagnosis
+        return None if self.rejects(diagnosis) else diagnosis
+
+    def rejects(self, diagnosis: Diagnosis | None) -> bool:
+        """Return whether a person has stated another cause than the one, or the lead, that a diagnosis found."""
+        label = self.standing_label
+        if label is None or diagnosis is None or not (diagnosis.place or diagnosis.hypotheses):
+            return False
+        suspect = diagnosis.place or diagnosis.hypotheses[0]
+        kind = diagnosis.cause.fault if diagnosis.cause else "unknown"
+        return not label.includes(StatedFault(service=suspect.service, fault=kind))
 
     @property
     def recalled(self) -> Recalled:

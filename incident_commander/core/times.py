@@ -34,6 +34,8 @@ _MIN_FIRST_SIGN_LEAD = timedelta(minutes=1)
 """Pages show times to the minute, so a first sign that is closer to the start adds nothing."""
 _MAX_SAMPLE_SPACING = timedelta(minutes=1)
 """The longest usual time between two measurements. A later onset is not that of the next measurement."""
+_MAX_REPORT_DELAY = timedelta(minutes=10)
+"""The longest usual time until a sender reports that an alert has cleared. It is twice Alertmanager's interval."""
 _STARTS: dict[StartBasis, str] = {
     "fault": "the simulated fault began",
     "metrics": "requests began to fail",
@@ -74,6 +76,7 @@ class IncidentTimes(Value):
         first_sign_at: When the problem first showed in the telemetry of the faulty service, if that was clearly before
             the start. Customers may not have been affected yet, so no duration is measured from it.
         recovered_at: When the symptoms ended. Also None if the incident was closed while alerts were firing.
+        resolved_at: When the incident was resolved or closed, as `read_end_time` defines it.
         handed_over_at: When a demo incident was handed over to a person, which ends the incident. Such an incident
             has no resolution time.
     """
@@ -133,7 +136,8 @@ def compute_incident_times(record: IncidentRecord) -> IncidentTimes:
     incident, comparison = record.incident, record.comparison
     started_at, basis = find_incident_start(incident.began_at, incident.opened_at, comparison or record.assessment)
     responses = (each.occurred_at for each in record.events if is_response(each.kind, each.payload))
-    handed_over = incident.status == "escalated"
+    handed_over, end = incident.status == "escalated", record.latest("incident.status_changed")
+    ended_at = read_end_time(end.payload, incident.ended_at) if end and incident.ended_at else incident.ended_at
     return IncidentTimes(
         started_at=started_at,
         start_basis="declaration" if _declared_at(record) == started_at else basis,
@@ -141,10 +145,36 @@ def compute_incident_times(record: IncidentRecord) -> IncidentTimes:
         first_sign_at=_first_sign(record, started_at),
         acknowledged_at=next(responses, None),
         recovered_at=comparison.recovered_at if comparison else _last_alert_stopped(incident, record),
-        resolved_at=None if handed_over or record.coded_status_reason.successor else incident.ended_at,
+        resolved_at=None if handed_over or record.coded_status_reason.successor else ended_at,
         handed_over_at=incident.ended_at if handed_over else None,
         practice=incident.traits.simulated,
     )
+
+
+def is_being_measured(record: IncidentRecord) -> bool:
+    """Return whether an incident has just ended, so that the measurement of its impact may still move its start."""
+    incident, end = record.incident, record.latest("incident.status_changed")
+    if end is None or incident.ended_at is None or end.payload["to"] != incident.status:
+        return False
+    if not (incident.traits.priced or incident.traits.simulated) or record.coded_status_reason.code == "practice_reset":
+        return False
+    results = record.latest(*START_KINDS), record.stage_event("stage.finished", "learn")
+    return not any(result and result.sequence > end.sequence for result in results)
+
+
+def find_late_recovery(record: IncidentRecord) -> datetime | None:
+    """Return when the last alert cleared, if that was reported late, as it is after waiting in a queue."""
+    incident, report = record.incident, record.latest("alert.resolved", "alert.expired", "action.requested")
+    cleared_at = _last_alert_stopped(incident, record)
+    if report is None or report.kind != "alert.resolved" or cleared_at is None or cleared_at < record.began_at:
+        return None
+    is_late = cleared_at < max(incident.opened_at, report.occurred_at - _MAX_REPORT_DELAY)
+    return cleared_at if is_late else None
+
+
+def read_end_time(change: JsonObject, changed_at: datetime) -> datetime:
+    """Return when an incident ended. That is before its change of status only if its recovery was reported late."""
+    return datetime.fromisoformat(str(change["cleared_at"])) if "cleared_at" in change else changed_at
 
 
 def find_incident_start(
@@ -169,7 +199,7 @@ def find_first_failing_measurement(record: IncidentRecord, times: IncidentTimes)
     """
     first = IncidentRecord(record.incident, record.of_kind("diagnosis.made")[:1]).diagnosis
     onset = first.hypotheses[0].onset if first and first.hypotheses else None
-    if onset is None or times.start_basis != "metrics":
+    if onset is None or times.start_basis != "metrics" or record.rejects(first):
         return None
     return onset if timedelta(seconds=1) <= onset - times.started_at <= _MAX_SAMPLE_SPACING else None
 
@@ -198,7 +228,7 @@ def _declared_at(record: IncidentRecord) -> datetime | None:
 
 def _first_sign(record: IncidentRecord, started_at: datetime) -> datetime | None:
     """Return when the problems of the faulty service began, if the service is known and that was before the start."""
-    found = record.diagnosis
+    found = record.accepted_diagnosis
     if found is None or found.location is None or record.incident.traits.simulated or not (found.cause or found.place):
         return None
     since = found.location.since

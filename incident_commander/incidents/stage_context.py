@@ -145,7 +145,13 @@ class StageContext:
         return self.build_key(kind, name) in self.record.keys
 
     async def set_status(
-        self, status: IncidentStatus, reason: str, code: ReasonCode = "", *, when_clear: bool = False
+        self,
+        status: IncidentStatus,
+        reason: str,
+        code: ReasonCode = "",
+        *,
+        when_clear: bool = False,
+        cleared_at: datetime | None = None,
     ) -> None:
         """Change the incident's status at the next flush.
 
@@ -154,12 +160,15 @@ class StageContext:
         Args:
             when_clear: Whether the status is changing because no alert is firing. If so, the flush raises StillFiring
                 if an alert is firing by then.
+            cleared_at: When the last alert cleared, if that was reported late. The incident's duration ends there.
         """
         self._until_clear = when_clear
         if status != self.incident.status or (status == "escalated" and reason != self.record.status_reason):
             self._status = (status, code)
             change: dict[str, object] = {"from": self.incident.status, "to": status, "reason": reason}
             change |= CodedReason(code).fields()
+            if cleared_at is not None:
+                change["cleared_at"] = cleared_at.isoformat()
             await self.note("incident.status_changed", "response", change, name=status)
 
     def build_key(self, kind: EventKind, name: str) -> str:

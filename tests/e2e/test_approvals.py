@@ -94,7 +94,7 @@ def test_a_person_refuses_with_a_reason_and_nothing_is_done(server: Server, view
     open_part(page, "decision")
     expect(page.locator("#incident .head-marks .status")).to_have_text("Handed to a person", timeout=END_MS)
     expect(page.locator("#action")).to_contain_text("Denied by Ada Lovelace: we clean it up by hand")
-    expect(page.locator("#action .fix-summary")).to_contain_text("This fix has not run")
+    expect(page.locator("#action .fix-summary")).to_contain_text("The proposed fix will not run")
 
     at = f"/api/incidents/{incident}/approval"
     assert server.act("POST", at, {"plan": plan, "answer": "denied", "reason": "again"}).status_code == 202

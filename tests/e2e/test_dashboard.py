@@ -37,7 +37,7 @@ def server(tmp_path: Path) -> Iterator[Server]:
 def test_one_click_shows_the_agents_fix_a_demo_incident(viewer: Viewer, axe) -> None:
     page = viewer.open("/ops")
     expect(page.locator("#first-choices")).to_contain_text("Connect your alerts")
-    expect(page.locator("#key-figures .key-missing span")).to_have_count(6)
+    expect(page.locator("#key-figures .key-missing span")).to_have_count(5)
     expect(page.locator("#status-band[data-tone=calm]")).to_contain_text("No urgent incidents")
     page.get_by_role("link", name="Incident Commander, overview").click()
     expect(page.locator("#installation")).to_contain_text("database")
@@ -54,7 +54,9 @@ def test_one_click_shows_the_agents_fix_a_demo_incident(viewer: Viewer, axe) -> 
     expect(page.locator("#vote[data-state=reached]")).to_contain_text("Fixed: Roll back")
     expect(page.locator("[data-figure=handled] .key-value")).to_have_text("1")
     expect(page.locator("#key-figures h2")).to_have_text("Demo results")
-    expect(page.locator("[data-figure=recovery] .key-value")).to_be_visible()
+    lasted = page.locator("[data-figure=mttr] .key-value").inner_text()
+    expect(demo).to_contain_text(f"it lasted {lasted}")
+    expect(page.locator("[data-group=practice]")).to_contain_text(f"lasted {lasted}")
     expect(page.locator("#tiles header .chip")).to_have_text(["Local"] * 4)
 
     # A busy machine may put several steps into one update, so not every step has to be seen.
@@ -64,6 +66,7 @@ def test_one_click_shows_the_agents_fix_a_demo_incident(viewer: Viewer, axe) -> 
     assert any(count < 5 for count in seen["ballots"])
     assert len(seen["heights"]) == 1
     assert axe(page) == []
+    expect(viewer.open(incident).locator("#plots h3")).to_have_text("Alert HighErrorRatio: gateway error ratio")
 
     sign_in(page)
     page.get_by_role("button", name="Reset agents").click()

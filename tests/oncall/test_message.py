@@ -69,7 +69,7 @@ def test_how_it_ended_is_said() -> None:
     outage = told_to_a_person()
     outage.becomes(600, "closed")
     assert outage.says(700, alert()).splitlines() == [
-        "Ended 10 min after the alert at 03:11 UTC",
+        "Ended at 03:21 UTC, after the alert at 03:11 UTC",
         "Affected: checkout, orders",
         "Likely: checkout is overloaded. Found by the built-in checks.",
         "so.",

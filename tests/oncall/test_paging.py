@@ -6,6 +6,7 @@ from itertools import pairwise
 
 import pytest
 
+from incident_commander.core.store.repositories.incident_list import ListingMoment
 from incident_commander.incidents.people import edits
 from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.people.requests import EditAsked, SnoozeAsked
@@ -525,3 +526,15 @@ async def test_an_alert_that_was_split_off_pages_when_it_later_returns_to_its_fi
         await shop.split("Slow")
         await shop.merge("Queue", "Slow")
         assert [message for message in await shop.fire("Errors") if message.startswith("ana: CRITICAL")]
+
+
+@pytest.mark.parametrize(("option", "group"), [("page_any_severity = true", "needs_you"), ("", "working")])
+async def test_a_warning_needs_a_person_as_soon_as_its_route_pages_for_it(tmp_path, option, group):
+    async with team(tmp_path, f'[[routes]]\nnotify = "ana"\n{option}') as shop:
+        shop.investigates = False
+        await shop.fire("Slow", "medium")
+        await shop.wait(60)
+        incident = await shop.incident("Slow")
+        async with shop.database.read() as unit:
+            assert await unit.incident_list.group_of(incident.id, ListingMoment(shop.now)) == group
+        assert ("Acknowledge the incident" in shop.attempts[0].message.body) == (group == "needs_you")

@@ -191,3 +191,18 @@ async def test_a_notice_belongs_to_no_incident_and_practice_is_not_told(tmp_path
         await service.warn("lost alerts", "alerts were lost", "A post of 20 MB was refused.", quiet_seconds=60)
         await until(lambda: bool(receiver.posted("/")))
     assert titles(receiver) == ["CRITICAL: alerts were lost"]
+
+
+async def test_a_summary_does_not_count_an_acknowledged_incident_as_one_that_needs_a_person(
+    tmp_path: Path, receiver: Receiver
+) -> None:
+    async with opened(tmp_path) as database:
+        url = f"{receiver.url}/".replace("http://", "json://")
+        await breaks(database, "waiting", "medium")
+        await breaks(database, "taken", "medium", taken_by="Ana")
+        async with database.write() as unit:
+            await unit.ledger.append(happened("taken", "incident.taken", {"by": "Ana", "before": "", "reason": ""}))
+        await Watcher(database, Routing(create_channels([url], "")), "https://ic.example/ops", lambda: None).look()
+        async with notifying(database, f"{receiver.url}/"):
+            await told(database, "waiting")
+    assert titles(receiver) == ["MEDIUM: 2 incidents (1 need you, 1 for information)"]

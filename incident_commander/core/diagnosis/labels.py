@@ -74,6 +74,12 @@ class CauseLabel(Value):
         """All components at fault, including both ends of a link."""
         return tuple(dict.fromkeys(name for each in self.faults for name in (each.service, each.link_to) if name))
 
+    def includes(self, fault: StatedFault) -> bool:
+        """Return whether the person stated a fault. An unknown kind contradicts no other."""
+        kinds = {*self.kinds, *(stated.fault for stated in self.faults)}
+        is_same_kind = fault.fault in kinds or "unknown" in (fault.fault, *kinds)
+        return is_same_kind and any(fault.components & stated.components for stated in self.faults)
+
 
 class LearnedWeight(Value):
     """An evidence rule's learned weight, which differs from its default weight.

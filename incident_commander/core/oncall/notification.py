@@ -168,6 +168,7 @@ class Notification(Value):
         incident_id: The incident, or `installation` for a message that is not about an incident.
         urgent: Whether the message is sent immediately. Other messages are collected and sent together.
         ending: Whether the message reports that a problem has ended.
+        can_wait: Whether the incident is not listed under "Needs you", so that a summary must not count it there.
         acknowledging: Whether the message only acknowledges the incident in PagerDuty or Pushover.
         timeline_body: What the timeline records instead of `body`, if that has text which not every reader may see.
         line: A one-line version of the message, which is used when several messages are sent together.
@@ -188,6 +189,7 @@ class Notification(Value):
     severity: Severity
     urgent: bool
     ending: bool = False
+    can_wait: bool = Field(default=False, exclude_if=lambda can_wait: not can_wait)
     acknowledging: bool = False
     subject: str
     body: str

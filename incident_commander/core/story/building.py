@@ -7,12 +7,13 @@ from ..event import EventKind
 from ..llm.opinion import ModelOpinion
 from ..record import IncidentRecord
 from ..texts.model_texts import prepare_opinion_for_message
+from ..times import START_KINDS, compute_incident_times, is_being_measured
 from .cause import build_cause
 from .fix import build_fix
 from .fix_purpose import describe_fix_for_other_cause
 from .fix_run import find_newest_run
 from .model import Story
-from .next_step import choose_next_step
+from .next_step import choose_group, choose_next_step
 from .team import TEAM_EVENTS, build_team
 from .updates import compute_next_update_time, list_updates, select_latest_updates
 
@@ -23,7 +24,7 @@ STORY_EVENTS: tuple[EventKind, ...] = (
     "approval.requested", "approval.answered", "order.given", "order.accepted", "checks.registered", "check.judged",
     "action.requested", "action.received", "action.refused", "action.unknown",
     "rollback.requested", "rollback.received", "rollback.refused", "rollback.unknown", "fix.reviewed",
-    *TEAM_EVENTS, "note.withdrawn",
+    *TEAM_EVENTS, "note.withdrawn", *START_KINDS,
 )  # fmt: skip
 """The only kinds of event that a story depends on, so a list of incidents need not load any others."""
 
@@ -49,9 +50,13 @@ def _build(whole: IncidentRecord, restate: Callable[[ModelOpinion], ModelOpinion
     fix = build_fix(record, run, cause)
     cause = cause.updated({"disagreement": cause.disagreement or describe_fix_for_other_cause(record, fix)})
     updates = list_updates(record.events)
+    times = compute_incident_times(record)
     return Story(
         problem=incident.risk.what if incident.risk else incident.title,
         is_over=incident.ended_at is not None,
+        group=choose_group(record),
+        started_at=times.started_at,
+        duration_seconds=times.duration.seconds if times.duration and not is_being_measured(record) else None,
         cause=cause,
         fix=fix,
         next_step=choose_next_step(record, cause, fix),

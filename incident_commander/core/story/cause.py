@@ -151,6 +151,9 @@ def _describe_disagreement(record: IncidentRecord, cause: StoryCause, opinion: M
         return ""
     if opinion.declines_fix and record.incident.ended_at is None:
         return FIX_DECLINED
+    newest = record.latest("model.finished", "cause.labelled")
+    if record.standing_label and newest and newest.kind == "cause.labelled":
+        return ""  # A person has read both answers, and has decided.
     if cause.found_by in ("model", "both"):
         if opinion.found is None or not opinion.disputes_cause:
             return ""

@@ -32,7 +32,11 @@ _SUMMARIES_WITHOUT_FAILURE: dict[FixState, str] = {
     "undoing": "This fix is being undone: {fix}.",
     "undone": "This fix is no longer in place: {fix}.",
 }
-_CLOSURES = {"false_alarm": " as a false alarm", "duplicate": " as a duplicate"}
+_CLOSURES = {
+    "fixed_by_hand": "{} fixed it by hand.",
+    "false_alarm": "{} closed the incident as a false alarm.",
+    "duplicate": "{} closed the incident as a duplicate.",
+}
 
 
 def build_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> StoryFix:
@@ -55,7 +59,7 @@ def _choose_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -
     if run is not None and run.is_active:
         return _build_from_run(run)
     if record.incident.ended_at is not None and record.incident.status != "escalated":
-        return _build_from_run(run) if run and not run.was_dry_run else _build_ending(record)
+        return _build_from_run(run) if run and _decides_ending(run) else _build_ending(record)
     if approval := find_pending_approval(record):
         return _add_approval(
             _name_fix("recovering" if approval.plan.is_by_hand else "approved", approval.plan), approval
@@ -63,6 +67,13 @@ def _choose_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -
     if list_shown_options(record):
         return _build_request(record)
     return _explain_wait(record, run, cause)
+
+
+def _decides_ending(run: FixRun) -> bool:
+    """Return whether a run says how an incident ended. It does not if it failed, and a person then fixed it by hand."""
+    last = run.since.latest("incident.status_changed", "incident.released", "check.judged", "rollback.received")
+    had_failed = run.state in ("failed", "undone") and last is not None and last.kind == "incident.status_changed"
+    return not run.was_dry_run and not (had_failed and run.since.incident.fixed_by_hand)
 
 
 def _explain_wait(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> StoryFix:
@@ -173,15 +184,15 @@ def _build_ending(record: IncidentRecord) -> StoryFix:
     if change is None:
         return StoryFix(state="not_needed", summary="The incident has ended.")
     if record.coded_status_reason.code == "closed_by_person":
-        return StoryFix(state="not_needed", summary=_describe_closing(record, change))
+        label = "Fixed by hand" if record.incident.fixed_by_hand else ""
+        return StoryFix(state="not_needed", label=label, summary=_describe_closing(record, change))
     return StoryFix(state="not_needed", summary=read_status_reason(change))
 
 
 def _describe_closing(record: IncidentRecord, change: Event) -> str:
-    verb = "resolved" if record.incident.fixed_by_hand else "closed"
-    closure = _CLOSURES.get(str(change.payload.get("closure")), "")
+    closing = _CLOSURES.get(str(change.payload.get("closure")), "{} closed the incident.")
     comment = text.format_clause_as_sentence(text.format_as_one_line(record.coded_status_reason.comment, 400))
-    return text.join_sentences(f"{text.format_as_one_line(change.actor, 60)} {verb} the incident{closure}.", comment)
+    return text.join_sentences(closing.format(text.format_as_one_line(change.actor, 60)), comment)
 
 
 def _describe_earlier_fixes(record: IncidentRecord) -> Iterator[str]:

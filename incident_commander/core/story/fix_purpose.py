@@ -1,7 +1,7 @@
 """Decides whether a fix is for the cause that a story tells."""
 
 from ..diagnosis.findings import Diagnosis
-from ..diagnosis.labels import CauseLabel, StatedFault
+from ..diagnosis.labels import StatedFault
 from ..event import Event
 from ..fixes.approval_options import list_shown_options
 from ..fixes.ballot import Tally
@@ -45,18 +45,26 @@ def is_guess(record: IncidentRecord, vote: Event) -> bool:
 
 def describe_fix_for_other_cause(record: IncidentRecord, fix: StoryFix) -> str:
     """Return a sentence if an open incident offers a fix for another cause than the one that a person stated."""
-    label = record.standing_label
-    if label is None or record.incident.ended_at is not None or fix.state not in _STILL_OFFERED:
+    if record.incident.ended_at is not None or fix.state not in _STILL_OFFERED:
         return ""
     only_plan = find_plan(record, fix.plan)
     plans = [only_plan] if only_plan else [option.plan for option in list_shown_options(record)]
     for plan in plans:
-        faults = _list_addressed_faults(record, plan)
-        if faults and not any(_was_stated(fault, label) for fault in faults):
-            service, kind = faults[0].service, faults[0].fault
-            phrase = f"a fault in {service}" if kind == "unknown" else format_fault_phrase(kind, service)
+        if phrase := describe_other_cause(record, plan):
             return f"{'The fix' if only_plan else 'One of the fixes'} is for another cause: {phrase}."
     return ""
+
+
+def describe_other_cause(record: IncidentRecord, plan: Plan | None) -> str:
+    """Return a phrase for what a fix is for, if a person has stated another cause. Otherwise return an empty string."""
+    label = record.standing_label
+    if label is None or plan is None:
+        return ""
+    faults = _list_addressed_faults(record, plan)
+    if not faults or any(map(label.includes, faults)):
+        return ""
+    service, kind = faults[0].service, faults[0].fault
+    return f"a fault in {service}" if kind == "unknown" else format_fault_phrase(kind, service)
 
 
 def _list_addressed_faults(record: IncidentRecord, plan: Plan) -> list[StatedFault]:
@@ -71,10 +79,3 @@ def _list_addressed_faults(record: IncidentRecord, plan: Plan) -> list[StatedFau
     elif cause is not None and cause.fault == plan.addresses:
         faults.insert(0, StatedFault(service=cause.service, fault=cause.fault))
     return faults
-
-
-def _was_stated(fault: StatedFault, label: CauseLabel) -> bool:
-    """Return whether a person named a fault. An unknown kind contradicts no other."""
-    kinds = {*label.kinds, *(stated.fault for stated in label.faults)}
-    is_same_kind = fault.fault in kinds or "unknown" in (fault.fault, *kinds)
-    return is_same_kind and any(fault.components & stated.components for stated in label.faults)

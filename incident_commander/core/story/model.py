@@ -22,6 +22,8 @@ In the state `blocked`, no fix can run until a person does something. A fix has 
 did not help and is still in place. It is `unproven` if it was applied, but is not known to have ended the incident. A
 fix is `not_needed` if the incident ended without one. If it was `merged`, its story continues in another incident.
 """
+StoryGroup = Literal["needs_you", "taken", "working", "low", "over"]
+"""Who has to act: anybody, the person who acknowledged, the agents, somebody later, or nobody."""
 RemedyPlace = Literal["metrics", "fixes", "trust", "silences", "why"]
 """The page on which a person can remove an obstacle, or read more about it."""
 
@@ -94,6 +96,7 @@ class StoryFix(Value):
         summary: The state in whole sentences, which name the fix and who approved it.
         description: What the fix does, as an imperative. It is empty if no fix is known, or if there is a choice.
         plan: The digest of the fix's plan.
+        is_rejected: Whether a person denied the proposed fix or ruled out its cause. Only `reason` names it then.
         reason: Why the fix is blocked or did not work, or how the incident ended without one.
         remedy_place: Where a person can remove the obstacle in `reason`.
         approved_by, approved_at: Who approved or ordered the fix, and when. They are empty if it ran automatically.
@@ -106,6 +109,7 @@ class StoryFix(Value):
     summary: str = ""
     description: str = ""
     plan: Digest | None = None
+    is_rejected: bool = False
     reason: str = ""
     remedy_place: RemedyPlace | None = None
     approved_by: str = ""
@@ -172,15 +176,22 @@ class StoryUpdate(Value):
 
 
 class Story(Value):
-    """The one account of an incident. `problem` says what is broken.
+    """The one account of an incident.
 
     Attributes:
+        problem: What is broken.
+        group: The group in which the incident is listed, unless it is silenced.
+        duration_seconds: How long the incident lasted. It is None until the incident has ended and its start has been
+            measured, so that it does not change afterwards. A merged incident has none.
         updates: The latest internal update and the latest public one, newest first.
         next_update_at: When the next update is due. Only an open, critical incident that has had an update has one.
     """
 
     problem: str = ""
     is_over: bool = False
+    group: StoryGroup = "needs_you"
+    started_at: UtcDatetime | None = None
+    duration_seconds: float | None = None
     cause: StoryCause = StoryCause()
     fix: StoryFix = StoryFix()
     next_step: StoryStep = StoryStep()

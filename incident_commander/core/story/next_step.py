@@ -1,6 +1,6 @@
-"""Chooses the one thing that a person should do about an incident."""
+"""Chooses who has to act on an incident, and the one thing that a person should do."""
 
-from ..alert import DECLARED_SOURCE, URGENT
+from ..alert import DECLARED_SOURCE
 from ..earlier_wording.reasons import read_next_question
 from ..fixes.copies import find_current_copy
 from ..fixes.plan import Plan
@@ -10,8 +10,9 @@ from ..texts.diagnosis_texts import CHECK_THE_ALERT
 from ..texts.drift import find_drift_warning
 from ..texts.proposal_texts import summarise_warnings
 from ..texts.wording import add_full_stop, format_as_one_line
+from .fix_purpose import describe_other_cause
 from .fix_run import find_plan
-from .model import IN_PROGRESS, StoryCause, StoryFix, StoryStep
+from .model import IN_PROGRESS, StoryCause, StoryFix, StoryGroup, StoryStep
 from .obstacles import is_model_working
 
 MAX_STEP_CHARACTERS = 1200
@@ -25,6 +26,20 @@ _AFTER_UNDO = {
 }
 
 
+def choose_group(record: IncidentRecord) -> StoryGroup:
+    """Return who has to act. The list of incidents has the same rule in SQL, and a test compares the two."""
+    incident = record.incident
+    if incident.ended_at is not None:
+        return "over"
+    if incident.status == "awaiting_approval" or incident.awaits_acknowledgement:
+        return "needs_you"
+    if incident.taken_by:
+        return "taken"
+    if incident.status != "escalated":
+        return "working"
+    return "low" if incident.severity == "low" and find_last_setback(record) is None else "needs_you"
+
+
 def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> StoryStep:
     """Return the next step for whoever reads the story."""
     incident = record.incident
@@ -33,12 +48,11 @@ def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -
     if incident.ended_at is not None:
         return _choose_after_end(record, fix)
     if fix.state == "approve":
-        choice = "Approve or deny the fix." if fix.plan else "Approve one of the two fixes, or deny them."
-        return StoryStep(kind="approve", text=choice)
+        return StoryStep(kind="approve", text=_advise_approver(record, fix))
     if incident.status == "escalated" and fix.state not in IN_PROGRESS:
         advice = format_as_one_line(_advise_person(record, cause, fix), MAX_STEP_CHARACTERS)
         return StoryStep(kind="act", text=add_full_stop(advice))
-    if incident.severity in URGENT and not incident.taken_by and incident.traits.staffed:
+    if incident.awaits_acknowledgement:
         return StoryStep(kind="acknowledge", text="Acknowledge the incident so that it is not escalated further.")
     if fix.state == "recovering" and {check.state for check in fix.checks if not check.is_optional} == {"passed"}:
         return StoryStep(kind="wait", text="The checks have passed. Wait for the alerts to clear.")
@@ -50,6 +64,12 @@ def choose_next_step(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -
 def is_lead_under_investigation(record: IncidentRecord, cause: StoryCause) -> bool:
     """Return whether the story tells only a lead, which a model may be about to replace. It then has no instruction."""
     return cause.certainty == "suspected" and is_model_working(record)
+
+
+def _advise_approver(record: IncidentRecord, fix: StoryFix) -> str:
+    if describe_other_cause(record, find_plan(record, fix.plan)):
+        return "Deny the fix, unless it also helps with the cause that a person stated."
+    return "Approve or deny the fix." if fix.plan else "Approve one of the two fixes, or deny them."
 
 
 def _choose_after_end(record: IncidentRecord, fix: StoryFix) -> StoryStep:
@@ -74,7 +94,7 @@ def _advise_person(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> 
         return f"A fix may be proposed within a few minutes. If you cannot wait: {_suggest_next_look(record, cause)}"
     plan = _find_known_plan(record, fix)
     if plan and plan.written_fix and fix.state != "unproven":
-        return _advise_after_written_fix(record, fix)
+        return _advise_after_written_fix(fix)
     setback = find_last_setback(record.newest_fix)
     if setback and fix.state == "undone" and (advice := _AFTER_UNDO.get(str(setback.payload["setback"]))):
         return advice
@@ -82,7 +102,7 @@ def _advise_person(record: IncidentRecord, cause: StoryCause, fix: StoryFix) -> 
         return "Check whether the service has recovered, and resolve the incident if it has."
     if fix.state == "failed" and not any(check.state == "failed" for check in fix.checks):
         return "Correct what made the fix fail, and then run it again."
-    if fix.state in ("failed", "undone") or _was_denied(record, fix):
+    if fix.state in ("failed", "undone") or (fix.is_rejected and cause.found_by != "person"):
         return _FIND_ANOTHER_FIX
     if fix.plan is not None:
         return _advise_manual_fix(fix, plan)
@@ -94,12 +114,10 @@ def _find_known_plan(record: IncidentRecord, fix: StoryFix) -> Plan | None:
     return find_plan(record, fix.plan) or next((plan for plan in withheld if plan.digest == fix.plan), None)
 
 
-def _advise_after_written_fix(record: IncidentRecord, fix: StoryFix) -> str:
+def _advise_after_written_fix(fix: StoryFix) -> str:
     """Never advise a person to run a model's text, which runs only once, and only after its review."""
     if fix.state in ("failed", "undone"):
         return "Check whether the service is running and what the fix has changed, and look for another fix."
-    if _was_denied(record, fix):
-        return _FIND_ANOTHER_FIX
     return "Fix the cause by hand. To review the model's fix instead, remove what blocks it and investigate again."
 
 
@@ -112,10 +130,6 @@ def _advise_manual_fix(fix: StoryFix, plan: Plan | None) -> str:
         advice = "Apply this fix by hand, or change the setting that blocks it."
     warnings = plan and summarise_warnings(plan)
     return f"{advice} Warning: {warnings}" if warnings else advice
-
-
-def _was_denied(record: IncidentRecord, fix: StoryFix) -> bool:
-    return any(answer.answer == "denied" and answer.plan == fix.plan for answer in record.approvals if fix.plan)
 
 
 def _suggest_next_look(record: IncidentRecord, cause: StoryCause) -> str:

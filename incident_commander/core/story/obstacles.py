@@ -1,7 +1,7 @@
 """Gives the true reason why no fix is running in an incident that needs a person."""
 
-from collections.abc import Iterator
-from typing import NamedTuple
+from collections.abc import Iterator, Sequence
+from typing import Literal, NamedTuple
 
 from ..base import Digest
 from ..diagnosis.findings import Defect
@@ -16,7 +16,7 @@ from ..record import IncidentRecord
 from ..texts import wording as text
 from ..texts.model_texts import WITHHELD
 from .approval import find_stop, find_unused_approval
-from .fix_purpose import was_vote_for_cause
+from .fix_purpose import describe_other_cause, was_vote_for_cause
 from .fix_run import FixRun, find_plan
 from .model import RemedyPlace, StoryCause, StoryFix
 
@@ -25,12 +25,16 @@ MAX_REASON_CHARACTERS = 1200
 
 
 class _Obstacle(NamedTuple):
-    """Why a certain fix did not run, and the event that says so. Only its reason names the fix if `plan` is None."""
+    """Why a certain fix did not run, and the event that says so.
+
+    Only its reason names the fix if `plan` is None. `answer` is what a person decided about the fix.
+    """
 
     event: Event
     plan: Plan | None
     reason: str
     place: RemedyPlace = "why"
+    answer: Literal["approved", "denied"] | None = None
 
 
 def find_blocked_fix(record: IncidentRecord, run: FixRun | None) -> StoryFix | None:
@@ -46,6 +50,8 @@ def find_blocked_fix(record: IncidentRecord, run: FixRun | None) -> StoryFix | N
     newest = max(obstacles, key=lambda obstacle: obstacle.event.sequence)
     if newest.plan is None:
         return _build_without_fix(newest.reason, newest.place)
+    if newest.answer != "approved" and (rejected := _find_rejection(record, newest.plan, obstacles)):
+        return rejected
     return StoryFix(
         state="blocked",
         description=text.describe_plan(newest.plan),
@@ -63,8 +69,8 @@ def explain_missing_fix(record: IncidentRecord, cause: StoryCause) -> StoryFix:
         return _build_without_fix(read_status_reason(change), None)
     if cause.certainty in ("likely", "confirmed") and cause.found_by in ("model", "both"):
         return _explain_without_model_fix(record)
-    if record.diagnosis is not None and record.diagnosis.cause is not None:
-        return _explain_without_agents_fix(record, record.diagnosis.defect)
+    if (diagnosis := record.accepted_diagnosis) and diagnosis.cause is not None:
+        return _explain_without_agents_fix(record, diagnosis.defect)
     if code == "no_telemetry":
         return _build_without_fix("No metrics were connected, so the cause could not be investigated.", "metrics")
     return _explain_without_cause(record, cause)
@@ -87,6 +93,17 @@ def is_model_working(record: IncidentRecord) -> bool:
 def read_status_reason(event: Event) -> str:
     """Return the reason of an event as sentences on one line."""
     return _format_reason(read_event_reason(event))
+
+
+def _find_rejection(record: IncidentRecord, plan: Plan, obstacles: Sequence[_Obstacle]) -> StoryFix | None:
+    """Return what is told in place of a fix that a person denied, or whose cause a person ruled out."""
+    rejected = StoryFix(state="blocked", summary="The proposed fix will not run.", is_rejected=True)
+    for denial in reversed(obstacles):
+        if denial.answer == "denied" and denial.plan and has_all_steps_of(plan, denial.plan):
+            return rejected.updated({"label": "Fix denied", "reason": _format_reason(denial.reason)})
+    if describe_other_cause(record, plan):
+        return rejected.updated({"reason": "It is for another cause than the one that a person stated."})
+    return None
 
 
 def _format_reason(reason: str) -> str:
@@ -168,15 +185,16 @@ def _list_answers(record: IncidentRecord) -> Iterator[_Obstacle]:
         plan = find_plan(record, answer.plan or _find_requested_plan(record, event))
         comment = text.format_clause_as_sentence(answer.reason)
         if plan is not None and answer.answer == "denied":
-            denial = f"{text.format_as_one_line(answer.by, 60)} denied it."
-            yield _Obstacle(event, plan, text.join_sentences(denial, comment and f"Their reason: {comment}"))
+            denial = f"{text.format_as_one_line(answer.by, 60)} denied it: {text.describe_plan(plan)}."
+            reason = text.join_sentences(denial, comment and f"Their reason: {comment}")
+            yield _Obstacle(event, plan, reason, answer="denied")
         elif plan is not None and answer.answer == "expired":
             yield _Obstacle(event, plan, text.join_sentences("The approval request is no longer open.", comment))
     approval = find_unused_approval(record)
     if approval is not None and (stop := find_stop(record, approval)):
         approved = f"{text.format_as_one_line(approval.by, 60)} approved it, but it could not start."
         place: RemedyPlace = "fixes" if record.lacks_setup else "why"
-        yield _Obstacle(stop, approval.plan, text.join_sentences(approved, read_event_reason(stop)), place)
+        yield _Obstacle(stop, approval.plan, text.join_sentences(approved, read_event_reason(stop)), place, "approved")
 
 
 def _find_requested_plan(record: IncidentRecord, answer: Event) -> Digest | None:

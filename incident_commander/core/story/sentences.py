@@ -63,7 +63,7 @@ def list_evidence_lines(record: IncidentRecord, story: Story) -> tuple[str, ...]
 
 def find_cause_diagnosis(record: IncidentRecord, story: Story) -> Diagnosis | None:
     """Return the diagnosis that belongs to the story's cause. After a fix has worked, it is the one before the fix."""
-    return (select_cause_events(record) if story.fix.state == "fixed" else record).diagnosis
+    return (select_cause_events(record) if story.fix.state == "fixed" else record).accepted_diagnosis
 
 
 def describe_team(story: Story) -> str:

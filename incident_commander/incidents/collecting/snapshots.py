@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
+from incident_commander.alerts.grouping.titles import is_about
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Anomaly, Diagnosis
@@ -78,7 +79,9 @@ async def renew_snapshot(database: Database, record: IncidentRecord, case: Case,
 
 
 def _snapshot(record: IncidentRecord, found: Diagnosis, seen: Observations) -> Snapshot | None:
-    alert = next(filter(None, map(_alert_trace, seen.alerts)), None)
+    title = record.incident.title
+    own_first = sorted(seen.alerts, key=lambda signal: not is_about(title, signal.name, signal.service or ""))
+    alert = next(filter(None, map(_alert_trace, own_first)), None)
     if not (alert or seen.metrics or seen.changes or seen.topology.calls or seen.traces):
         return None
     involved = {*record.incident.services, *found.blast_radius, found.first_failing}

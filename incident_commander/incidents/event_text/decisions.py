@@ -103,11 +103,12 @@ def _approval_answered(given: ApprovalAnswer, reason: str, plans: Sequence[Plan]
         return EventText(f"Approval request withdrawn{what}", reason, "quiet")
     if given.answer == "expired":
         return EventText(f"Approval expired{what}", reason, "warn")
+    plan = _plan(given.plan, plans) if given.plan else None
     if given.answer == "denied":
-        return EventText(f"Denied by {given.by}{what}", reason, "warn")
+        title = f"{given.by} denied: {text.describe_plan(plan)}" if plan else f"Denied by {given.by}{what}"
+        return EventText(title, reason, "warn")
     if given.proposal is not None:  # The order that is stored with it names the fix.
         return EventText(f"Approved by {given.by}{what}", reason, "quiet")
-    plan = _plan(given.plan, plans) if given.plan else None
     title = f"{given.by} approved: {text.describe_plan(plan)}" if plan else f"Approved by {given.by}"
     return EventText(title, reason, "good")
 

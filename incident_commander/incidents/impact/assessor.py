@@ -16,6 +16,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.telemetry import MetricSeries, Observations, Topology, Window
 from incident_commander.core.texts import wording as text
+from incident_commander.core.times import read_end_time
 from incident_commander.diagnosis.call_graph import build_call_graph
 
 from .cost_file import CostFileError, load_costs
@@ -212,7 +213,8 @@ def _spans(record: IncidentRecord) -> tuple[Window, ...]:
             continue  # from before the start was moved to that of a more severe alert
         if event.payload["to"] in ("resolved", "closed"):
             if began is not None:
-                spans.append(Window(start=min(began, event.occurred_at), end=event.occurred_at))
+                end = read_end_time(event.payload, event.occurred_at)
+                spans.append(Window(start=min(began, end), end=end))
             began = None
         elif began is None:
             stated = event.payload.get("began_at")

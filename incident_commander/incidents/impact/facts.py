@@ -17,7 +17,7 @@ from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import Comparison
 from incident_commander.core.store.chain import Archived
 from incident_commander.core.store.repositories.milestones import IncidentScope, Milestone
-from incident_commander.core.times import find_incident_start, is_response, measure_seconds_between
+from incident_commander.core.times import find_incident_start, is_response, measure_seconds_between, read_end_time
 from incident_commander.core.traits import get_environment_traits
 
 from .model_facts import MODEL_FACT_EVENTS, ModelFacts
@@ -315,7 +315,8 @@ def _status_changed(facts: IncidentFacts, event: Milestone) -> None:
         return
     facts.handed_over = status == "escalated" and facts.is_demo
     ended = status in ("resolved", "closed") or facts.handed_over
-    facts.ended_at, facts.resolved = event.occurred_at if ended else None, status == "resolved"
+    facts.ended_at = read_end_time(event.payload, event.occurred_at) if ended else None
+    facts.resolved = status == "resolved"
     facts.ending = classify_ending(event.key, event.payload)
     facts.measuring_since = event.recorded_at if ended else None
     facts.recovery_unknown = ended and (facts.recovery_unknown or bool(event.payload.get("silenced_until")))

@@ -78,7 +78,8 @@ def write_evidence_section(whole: IncidentRecord, story: Story) -> str:
     if not story.cause.is_known and _lacked_metrics(record, record.diagnosis):
         parts.append("No metrics were available during the last investigation.")
     parts += (escape_markdown(line, _MAX_QUOTED_CHARACTERS) for line in list_evidence_lines(whole, story))
-    parts += _list_findings(record.diagnosis, story)
+    if not record.rejects(record.diagnosis):
+        parts += _list_findings(record.diagnosis, story)
     return "\n\n".join(filter(None, parts)) or "The built-in checks quoted no evidence."
 
 
@@ -91,11 +92,6 @@ def _list_findings(diagnosis: Diagnosis, story: Story) -> Iterator[str]:
     if changed := diagnosis.also_changed[:_MAX_OTHER_CHANGES]:
         yield "What else changed:"
         yield "\n".join(f"- {escape_markdown(describe_changed_metric(metric), 180)}" for metric in changed)
-
-
-def format_missing_signals(diagnosis: Diagnosis) -> str:
-    signals = {text.format_signal_name(gap.signal) for gap in diagnosis.gaps} - {"impact", "details"}
-    return text.join_with_and(sorted(signals, key=lambda signal: (signal != "metrics", signal)))
 
 
 def _lacked_metrics(record: IncidentRecord, diagnosis: Diagnosis) -> bool:

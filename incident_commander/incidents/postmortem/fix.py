@@ -53,6 +53,8 @@ def describe_incident_ending(record: IncidentRecord, story: Story) -> str:
     if record.incident.ended_at is None:
         return "The incident is still open."
     if end and (closing := parse_closing_event(end)):
+        if closing.closure == "fixed_by_hand" and story.fix.state != "not_needed":
+            return f"{escape_markdown(closing.by, 64)} resolved it. {_format_fix(story)}"
         return _CLOSURES.get(closing.closure, "{} closed it.").format(escape_markdown(closing.by, 64))
     return "The agents handed it to a person." if record.incident.status == "escalated" else _format_fix(story)
 

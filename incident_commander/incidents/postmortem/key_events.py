@@ -32,16 +32,17 @@ _RANKS: dict[EventKind, int] = {
     "rollback.received": 2,
     "rollback.refused": 2,
     "rollback.unknown": 2,
+    "approval.answered": 2,
+    "incident.edited": 2,
+    "incident.handed_over": 2,
+    "incident.taken": 2,
     "incident.status_changed": 3,
-    "approval.answered": 3,
     "order.given": 3,
     "check.judged": 4,
     "plan.edited": 4,
     "quorum.reached": 4,
     "quorum.failed": 4,
     "round.opened": 5,
-    "incident.edited": 5,
-    "incident.taken": 5,
     "hint.given": 6,
 }
 """The kinds of event that can be key events, each with a rank.
@@ -73,7 +74,7 @@ def select_key_events(
     """
     response = next((each for each in record.events if is_response(each.kind, each.payload)), None)
     end = record.latest("incident.status_changed") if record.incident.ended_at else None
-    rows = [KeyEvent(each.at, _moment(each, response, end), each.label) for each in times.moments()]
+    rows = [KeyEvent(each.at, _moment(each, response, end, record), each.label) for each in times.moments()]
     if end and is_closure(end):
         rows = [row._replace(label="Closed") if row.label == "Resolved" else row for row in rows]
     if measured := find_first_failing_measurement(record, times):
@@ -105,9 +106,9 @@ def _merge_repeats(events: Sequence[Event], record: IncidentRecord) -> list[KeyE
     return list(rows.values())
 
 
-def _moment(moment: NamedTime, response: Event | None, end: Event | None) -> str:
+def _moment(moment: NamedTime, response: Event | None, end: Event | None, record: IncidentRecord) -> str:
     if moment.label == "Acknowledged" and response is not None:
-        return describe_ledger_event(response).title
+        return describe_ledger_event(response, record.all_plans).title
     if moment.label == "Resolved" and end is not None:
         description = describe_ledger_event(end)
         if parse_closing_event(end):
@@ -144,6 +145,8 @@ def _words(event: Event, record: IncidentRecord) -> str:
             return ""
         case "incident.edited":
             return f"{event.actor} changed the severity from {payload['from']} to {payload['to']}"
+        case "incident.taken" if payload.get("before") not in (None, "", payload["by"]):
+            return f"{payload['by']} took the incident over from {payload['before']}"
         case "incident.status_changed" if payload["to"] == "escalated":
             return "The agents handed the incident to a person"
         case "incident.status_changed" if not {payload.get("from"), payload["to"]} & {"resolved", "closed"}:

@@ -13,7 +13,6 @@ from incident_commander.core.times import compute_incident_times
 
 from ..event_text import parse_closing_event
 from .action_items import format_task_line, list_saved_items
-from .cause import format_missing_signals
 from .markdown import escape_markdown, escape_markdown_sentence
 
 
@@ -48,8 +47,6 @@ def _tasks(record: IncidentRecord, cause: StoryCause) -> Iterator[str]:
         yield from _prevention_task(diagnosis.defect)
     elif is_checks_cause or not cause.is_known:
         yield from _open_question_task(diagnosis, record)
-    if missing := format_missing_signals(diagnosis):
-        yield f"Connect {missing}, so that the next diagnosis can use them."
 
 
 def _tasks_for_cause(cause: StoryCause, incident: Incident) -> Iterator[str]:

@@ -351,8 +351,9 @@ def _list_story_sections(record: IncidentRecord, story: Story, opinion: ModelOpi
     diagnosed, defect = record.diagnosis and record.diagnosis.cause, find_defect_to_fix(record, story)
     is_confidential = diagnosed and get_fault_text(diagnosed.fault).withheld
     evidence = () if is_confidential else (describe_cited_evidence(record, story), *list_evidence_lines(record, story))
+    model_words = describe_model_words(story, opinion, is_news=story.cause.found_by != "person")
     sections = {
-        "Cause": (describe_cause(story), describe_model_words(story, opinion, is_news=True), *evidence),
+        "Cause": (describe_cause(story), model_words, *evidence),
         "Fix": (*story.fix.earlier, describe_fix(story)),
         "Next step": (story.next_step.text,),
         "Manual fix": (describe_manual_fix(defect, story) if defect else "",),

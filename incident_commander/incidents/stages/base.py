@@ -16,6 +16,7 @@ from incident_commander.core.ports import Environment, MemoryPort, Notifier
 from incident_commander.core.reason_codes import ReasonCode
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
+from incident_commander.core.times import find_late_recovery
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.policy.gate import Gate
@@ -153,7 +154,9 @@ class BaseStages:
             await report_fix_setback(context, "cleared_unseen", reason, holds_open=True)
             return True
         status, reason = determine_final_status(context.record)
-        await context.set_status(status, reason, when_clear=True)
+        if cleared_at := find_late_recovery(context.record):
+            reason = f"{reason} The last alert cleared at {cleared_at:%d %b %H:%M} UTC, but that was reported late."
+        await context.set_status(status, reason, when_clear=True, cleared_at=cleared_at)
         return True
 
     async def _ask_ai(self, context: StageContext, put: Callable[[AiAdvisor], Awaitable[AiAnswers]]) -> AiAnswers:

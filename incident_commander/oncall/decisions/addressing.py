@@ -305,6 +305,7 @@ async def write_notifications(
             severity=envelope.severity,
             urgent=envelope.urgent,
             ending=phase in ENDED,
+            can_wait=_can_wait(story, envelope),
             subject=format_incident_subject(
                 envelope.change,
                 record,
@@ -335,6 +336,12 @@ def _write_timeline_body(sent: str, unquoted: str, story: Story) -> str:
     if call := format_call_line(story):
         body = body.replace(call, _HAD_CALL)
     return "" if body == sent else body
+
+
+def _can_wait(story: Story, envelope: Envelope) -> bool:
+    # A page asks its recipient to respond, even if somebody else has acknowledged the incident.
+    is_page = envelope.urgent and any(envelope.channels.values())
+    return story.group in ("taken", "low") and not is_page
 
 
 def _adapt_text(notification: Notification, envelope: Envelope, incident: Incident, other_alerts: str) -> Notification:

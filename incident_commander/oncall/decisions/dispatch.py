@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from incident_commander.alerts.grouping.titles import choose_incident_title, is_about
-from incident_commander.core.alert import SEVERITIES
+from incident_commander.core.alert import SEVERITIES, URGENT
 from incident_commander.core.base import Digest, IncidentId, JsonObject
 from incident_commander.core.event import PAGER
 from incident_commander.core.fixes.manual import Silence
@@ -52,6 +52,7 @@ class Dispatch:
         before: The notification state when the incident was read.
         known: The notification state after the notifications are queued.
         title: The title that matches the incident's firing alerts.
+        is_paged: Whether the notifications page somebody although the incident's severity is not urgent.
         rehearsal: In trial mode, what would have been sent about real alerts.
     """
 
@@ -62,6 +63,7 @@ class Dispatch:
     title: str
     look_again_at: datetime | None
     notifications: list[Notification] = field(default_factory=list)
+    is_paged: bool = False
     rehearsal: Rehearsal | None = None
 
     @property
@@ -126,8 +128,10 @@ async def prepare_dispatch(
     addressed = move_updates_to_ordinary_rules(addressed, routing)
     title = await _title(unit, incident, history)
     notifications: list[Notification] = []
+    is_paged = _pages_warning(incident, addressed)
     if addressed:
-        record = await load_recent_record(unit, incident.updated({"title": title, "taken_by": paging.holder}))
+        changes = {"title": title, "taken_by": paging.holder, "is_paged": is_paged or incident.is_paged}
+        record = await load_recent_record(unit, incident.updated(changes))
         if (notified := update.known) and notified.plan not in (None, _find_requested_plan(before, paging)):
             channels = {*paging.audience, *list_channels(addressed)}
             addressed = add_approver_envelopes(
@@ -142,7 +146,7 @@ async def prepare_dispatch(
     notifications = [_with_seen(notification, history) for notification in notifications]
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
     dispatch = Dispatch(
-        incident, paging, before, _known(update, paging, addressed, routing), title, deadline, notifications
+        incident, paging, before, _known(update, paging, addressed, routing), title, deadline, notifications, is_paged
     )
     _cancel_repeats(dispatch, now)
     return dispatch
@@ -161,6 +165,10 @@ async def prepare_self_test_dispatch(
     dispatch = await prepare_dispatch(unit, incident, history, before, routing.for_incident(incident), (), ops, now)
     dispatch.notifications = [message.updated({"despite_trial_mode": True}) for message in dispatch.notifications]
     return dispatch
+
+
+def _pages_warning(incident: Incident, addressed: Sequence[Envelope]) -> bool:
+    return incident.severity not in URGENT and any(envelope.urgent and envelope.condition for envelope in addressed)
 
 
 def _find_requested_plan(before: NotifiedState | None, paging: PagingPlan) -> Digest | None:
@@ -307,6 +315,8 @@ async def _change_incident(unit: Unit, incident: Incident, dispatch: Dispatch, n
             await record_manual_change(unit, incident.id, "incident.released", PAGER, {**handed, "reason": reason})
     for request_id in paging.unanswered_requests:
         await record_unanswered(unit, incident.id, request_id, PAGER)
+    if dispatch.is_paged:
+        changed = changed.updated({"is_paged": True})
     if paging.ends_snooze:
         changed = changed.updated({"snoozed_until": None})
         await record_manual_change(unit, incident.id, "incident.snoozed", PAGER, {"until": None})

@@ -152,7 +152,7 @@ def _subject_of_list(listed: Sequence[Notification], merged_count: int) -> str:
     trial = next((each for each in listed if each.is_trial_notice), None)
     if not incidents:
         return f"{(trial or listed[0]).subject}, and {format_count(len(listed) - 1, 'other notice')}"
-    asking = sum(each.audience == "on_call" and not each.ending for each in incidents)
+    asking = sum(each.audience == "on_call" and not (each.ending or each.can_wait) for each in incidents)
     ended = sum(each.ending for each in incidents)
     counts = (
         (asking, "need you"),

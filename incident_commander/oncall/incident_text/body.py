@@ -31,6 +31,7 @@ from incident_commander.core.texts.proposal_texts import (
     describe_possible_harm,
 )
 from incident_commander.core.texts.wording import format_as_one_line, format_rough_duration
+from incident_commander.core.times import compute_incident_times
 
 from ..channels.message import COMMAND, NO_COMMAND
 from ..decisions.history import Condition
@@ -164,15 +165,19 @@ def _part_of(record: IncidentRecord, condition: Condition | None) -> str:
 
 
 def _since(record: IncidentRecord, now: datetime) -> str:
-    began, is_over = record.began_at, determine_incident_phase(record) in ENDED
-    until = (record.incident.ended_at if is_over else None) or now
-    day = "" if began.date() == now.date() else f"{began:%d %b} "
+    """Say since when the alerts fire. A message about the end has no duration, because that is measured afterwards."""
+    began = record.began_at
     first = f" (first at {record.incident.began_at:%H:%M} UTC)" if record.reopened else ""
-    lasted = format_rough_duration(max(0.0, (until - began).total_seconds()))
-    alerted = f"{day}{began:%H:%M} UTC{first}"
-    if record.coded_status_reason.successor:
-        return f"Merged {lasted} after the alert at {alerted}"
-    return f"Ended {lasted} after the alert at {alerted}" if is_over else f"For {lasted}, since {alerted}"
+    alerted = f"{_format_time(began, now)}{first}"
+    if determine_incident_phase(record) not in ENDED:
+        return f"For {format_rough_duration(max(0.0, (now - began).total_seconds()))}, since {alerted}"
+    verb = "Merged" if record.coded_status_reason.successor else "Ended"
+    ended_at = compute_incident_times(record).resolved_at or record.incident.ended_at or now
+    return f"{verb} at {_format_time(ended_at, now)}, after the alert at {alerted}"
+
+
+def _format_time(moment: datetime, now: datetime) -> str:
+    return f"{moment:%H:%M} UTC" if moment.date() == now.date() else f"{moment:%d %b %H:%M} UTC"
 
 
 def _silence(record: IncidentRecord) -> str:
@@ -183,7 +188,7 @@ def _silence(record: IncidentRecord) -> str:
 
 
 def _describe_impact(record: IncidentRecord) -> str:
-    diagnosis, felt = record.diagnosis, find_latest_impact(record.events)
+    diagnosis, felt = record.accepted_diagnosis, find_latest_impact(record.events)
     affected_services = dict.fromkeys((*record.incident.services, *(diagnosis.affected if diagnosis else ())))
     told = format_shortened_list([format_as_one_line(service, 60) for service in affected_services], MAX_SERVICES)
     customers = ""

@@ -16,12 +16,15 @@ MAX_COMMAND_LENGTH = 1000
 def find_defect_to_fix(record: IncidentRecord, story: Story) -> Defect | None:
     """Return the defect that a person could fix by hand.
 
-    There is none while a fix is under way, after a fix has failed, if the story tells another cause, or while a model
-    investigates a mere lead.
+    There is none while a fix is under way, after a fix has failed, if the story tells another cause, if a person
+    denied the fix for it, or while a model investigates a mere lead.
     """
     is_idle = not story.is_over and determine_incident_phase(record) != "acting"
     is_waiting = is_idle and story.fix.state in ("investigating", "blocked", "approve")
-    defect = record.diagnosis.defect if record.diagnosis and is_waiting else None
+    diagnosis = record.accepted_diagnosis
+    defect = diagnosis.defect if diagnosis and is_waiting else None
+    if defect is None or (story.fix.is_rejected and _was_fix_denied(record, defect)):
+        return None
     is_replaced = story.cause.found_by == "person" or (story.cause.found_by == "model" and story.cause.disagreement)
     return None if is_replaced or is_lead_under_investigation(record, story.cause) else defect
 
@@ -35,3 +38,8 @@ def describe_manual_fix(defect: Defect, story: Story) -> str:
 def fits_a_message(command: str) -> bool:
     """Return whether a command fits in a message as a single, complete line of code."""
     return len(command) <= MAX_COMMAND_LENGTH and command.isprintable() and "`" not in command
+
+
+def _was_fix_denied(record: IncidentRecord, defect: Defect) -> bool:
+    denied = (record.plan(answer.plan) for answer in record.approvals if answer.answer == "denied" and answer.plan)
+    return any(action.target == defect.service for plan in denied if plan for action in plan.actions)

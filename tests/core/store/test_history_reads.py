@@ -91,7 +91,7 @@ async def test_a_cached_search_follows_incidents_that_end_get_a_note_reopen_and_
     async with database.write() as unit:
         await unit.incidents.add(incident("a", services=("cart",)))
         await unit.incidents.add(incident("b", **ENDED))
-    assert await search() == {"a": "working"}
+    assert await search() == {"a": "needs_you"}
     async with database.write() as unit:
         await unit.incidents.update(incident("a", services=("cart",), **ENDED))
     assert await search() == {"a": "over"}
@@ -101,10 +101,10 @@ async def test_a_cached_search_follows_incidents_that_end_get_a_note_reopen_and_
     assert await search(within=("cart",)) == {"a": "over"}
     async with database.write() as unit:
         await unit.incidents.update(incident("a", services=("cart",)))
-    assert await search() == {"a": "working", "b": "over"}
+    assert await search() == {"a": "needs_you", "b": "over"}
     async with database.write() as unit:
         await unit.archive.remove(["b"])
-    assert await search() == {"a": "working"}
+    assert await search() == {"a": "needs_you"}
 
 
 async def test_events_are_read_newest_first_across_batches(database: Database, monkeypatch) -> None:

@@ -60,7 +60,7 @@ async def found(database, search, **filters):
         ids = sorted(each.id for each in await unit.incidents.page(limit=10, search=search, **filters))
         assert await unit.incidents.count(search=search, **filters) == len(ids)
         listed = await unit.incident_list.page(
-            Filters(text=search, **filters), ListingMoment(NOON), "working", "newest", 10
+            Filters(text=search, **filters), ListingMoment(NOON), "needs_you", "newest", 10
         )
         assert sorted(each.id for each in listed) == ids
     return " ".join(ids)

@@ -22,12 +22,15 @@ from incident_commander.core.fixes.plan import (
     Plan,
     Receipt,
 )
+from incident_commander.core.impact import NOTHING as NO_COST
+from incident_commander.core.impact import Assessment
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.investigation import Conclusion, ModelFix, ModelInvestigation, SuggestedCause
 from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import build_story
+from incident_commander.core.telemetry import Window
 from incident_commander.core.texts.proposal_texts import FIX_BLOCKED
 
 BEGAN = datetime(2026, 12, 18, 3, 11, tzinfo=UTC)
@@ -118,7 +121,8 @@ class Ledger:
     def set_status(self, status, reason, actor="response", **details):
         change = {"from": self.incident.status, "to": status, "reason": reason, "reason_code": "", **details}
         self.write("incident.status_changed", change, actor)
-        return self.show(status=status, stage=None, ended_at=self.now if status in ("resolved", "closed") else None)
+        ended_at = self.events[-1].occurred_at if status in ("resolved", "closed") else None
+        return self.show(status=status, stage=None, ended_at=ended_at)
 
     def diagnose(self, diagnosis):
         if self.record.diagnosis is not None:
@@ -224,10 +228,27 @@ class Ledger:
         self.write("cause.labelled", CauseLabel(**about, service=service, kinds=(kind,), **details), "Ben")
         return self.show()
 
+    def acknowledge(self, by="Ana"):
+        self.write("incident.taken", {"by": by, "before": self.incident.taken_by, "reason": ""}, by)
+        return self.show(taken_by=by)
+
+    def close(self, closure="fixed_by_hand"):
+        details = {"reason_code": "closed_by_person", "closure": closure}
+        self.incident = self.incident.updated({"fixed_by_hand": closure == "fixed_by_hand"})
+        return self.set_status("closed", "Closed by Ana.", "Ana", **details)
+
+    def measure(self):
+        """Find out, after the end, that requests had begun to fail before the first alert."""
+        span = Window(start=BEGAN - timedelta(minutes=4), end=self.incident.ended_at)
+        source = Provenance(kind="assumed", source="cost file")
+        self.write("impact.assessed", Assessment(spans=(span,), services=(), cost_usd=NO_COST, provenance=source))
+        return self.show()
+
     def clear(self):
         return self.set_status("closed", "All alerts cleared before any action was taken.")
 
     def reopen(self):
+        self.incident = self.incident.updated({"fixed_by_hand": False})
         return self.set_status("open", "An alert fired again.", began_at=self.now.isoformat())
 
 
@@ -244,19 +265,23 @@ def ledgers(draw):
     def pick(*choices):
         return draw(st.sampled_from(choices))
 
-    ledger = Ledger().show()
+    ledger = Ledger().show(severity=pick("critical", "critical", "medium", "low"))
     for _ in range(pick(1, 2, 3)):
         if ledger.incident.ended_at is not None:
-            _correct(ledger, pick)
+            _correct(ledger.measure(), pick)
             ledger.reopen()
         _investigate(ledger, pick)
+        if pick(False, False, True):
+            ledger.acknowledge(pick("Ana", "Ben"))
         _correct(ledger, pick)
         if list_open_options(ledger.record):
             _decide(ledger, pick)
         if ledger.incident.stage == "verify":
             ledger.verify(works=pick(True, False))
     if ledger.incident.ended_at is None and pick(True, False):
-        ledger.clear()
+        pick(ledger.clear, ledger.close)()
+    if ledger.incident.ended_at is not None:
+        ledger.measure()
     _correct(ledger, pick)
     return ledger
 

@@ -56,7 +56,30 @@ def test_the_policys_refusal_and_a_persons_denial_are_given_as_the_reason():
     assert refused.reason == "The policy forbids it during the freeze."
     ledger = ask_model(ROLLBACK)
     ledger.answer("denied")
-    assert ledger.story.fix.reason == "Ana denied it. Their reason: Not during the sale."
+    assert (
+        ledger.story.fix.reason == "Ana denied it: Roll back release 7 of checkout. Their reason: Not during the sale."
+    )
+
+
+def test_a_denied_fix_is_named_only_by_its_denial_even_if_it_is_proposed_again():
+    ledger = Ledger().diagnose(RELEASE).vote(ROLLBACK)
+    ledger.answer("denied")
+    for fix in (ledger.story.fix, ledger.diagnose(RELEASE).vote(ROLLBACK, "deny").story.fix):
+        assert (fix.label, fix.plan, fix.description, fix.is_rejected) == ("Fix denied", None, "", True)
+
+
+def test_a_blocked_fix_is_dropped_when_a_person_states_another_cause():
+    ledger = Ledger().diagnose(RELEASE).vote(ROLLBACK, "deny")
+    assert ledger.label("checkout", "bad_deploy").story.fix.plan == ROLLBACK.digest
+    story = ledger.label("payments", "bad_config").story
+    assert (story.fix.plan, story.next_step.text) == (None, "Fix the cause by hand.")
+    assert story.fix.reason == "It is for another cause than the one that a person stated."
+
+
+def test_an_incident_that_a_person_fixed_after_a_failed_fix_was_fixed_by_hand():
+    fix = Ledger().diagnose(RELEASE).vote(ROLLBACK, "allow").verify(works=False).close().story.fix
+    assert (fix.label, fix.summary) == ("Fixed by hand", "Ana fixed it by hand.")
+    assert fix.earlier == ("An earlier fix did not work: Roll back release 7 of checkout.",)
 
 
 @pytest.mark.parametrize(("ended", "state"), [("dry_run", "blocked"), ("refused", "failed"), ("unknown", "unproven")])

@@ -40,7 +40,7 @@ def test_a_fix_for_an_earlier_cause_is_not_advised():
 def test_a_denied_fix_is_not_advised():
     ledger = Ledger().diagnose(RELEASE).vote(ROLLBACK)
     ledger.answer("denied")
-    assert (ledger.story.fix.reason.startswith("Ana denied it."), ledger.story.next_step.text) == (True, ANOTHER_FIX)
+    assert (ledger.story.fix.reason.startswith("Ana denied it:"), ledger.story.next_step.text) == (True, ANOTHER_FIX)
 
 
 def test_a_fix_that_the_policy_forbids_is_reported_with_the_reason():

@@ -91,7 +91,7 @@ async def test_a_real_incident(tmp_path, monkeypatch) -> None:
         status, dashboard = (await client.get("/status/")).text, await dashboard_of(serving)
 
     recovery = format_duration((compute_incident_times(record).recovered_at - alerted).total_seconds())
-    assert results["recovery"] == dashboard["recovery"] == recovery
+    assert results["recovery"] == recovery
     agree(
         format_duration((record.incident.ended_at - started).total_seconds()),
         {
@@ -129,6 +129,35 @@ async def test_a_real_incident(tmp_path, monkeypatch) -> None:
     )
 
 
+@pytest.mark.usefixtures("processes")
+async def test_an_alert_and_its_resolution_that_arrive_a_day_late(tmp_path) -> None:
+    alerted = datetime.now(UTC).replace(microsecond=0) - timedelta(days=1)
+    firing = {"status": "firing", "labels": LABELS, "startsAt": alerted.isoformat()}
+    resolved = firing | {"status": "resolved", "endsAt": (alerted + timedelta(minutes=5)).isoformat()}
+    (status_file := tmp_path / "status.toml").write_text(STATUS_FILE)
+    async with (
+        commander(sqlite_home(tmp_path), status_file=status_file) as serving,
+        httpx.AsyncClient(transport=httpx.ASGITransport(serving.api), base_url="http://test") as client,
+    ):
+        for alert in (firing, resolved):
+            answer = await client.post("/api/alerts/alertmanager", json={"version": "4", "alerts": [alert]})
+        record = await ended(serving, answer.json()["outcomes"][0]["incident_id"])
+        ops, dashboard = await page(serving, "/ops"), await dashboard_of(serving)
+        status = (await client.get("/status/")).text
+
+    agree(
+        "5 min",
+        {
+            "list": found(f"lasted ({DURATION})", ops.incidents[0].when),
+            "postmortem": found(f"Time to resolve: ({DURATION})", record.postmortem),
+            "dashboard": dashboard["mttr"],
+            "status page": found(f"lasted ({DURATION})", status),
+            "cost": format_duration(record.assessment.spans[0].seconds),
+        },
+    )
+    assert "but that was reported late" in record.postmortem
+
+
 async def test_a_practice_incident(tmp_path) -> None:
     recording = kept("memory_leak-3.json")
     key, clock, fields = recording.incident.id, recording.report.clock, set(NewEvent.model_fields)
@@ -148,6 +177,7 @@ async def test_a_practice_incident(tmp_path) -> None:
     results = {row.key: row.text for row in rows}
     played = Played(recording, resolve_figure_values(recording.assumptions, {}))
     demo, table = build_demo_view(played, "recorded"), played.frame(played.seconds).ours
+    assert "recovery" not in dashboard  # It would be a second duration of the same incident.
     transparency = {row.name: row.text for row in build_analytics_view(recording).figures}
 
     agree(

@@ -4,9 +4,10 @@ from datetime import timedelta
 
 import pytest
 
+from incident_commander.core.diagnosis.findings import Location
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
-from incident_commander.core.telemetry import Change
+from incident_commander.core.telemetry import Change, Gap
 from incident_commander.incidents.learning.labels import record_labels, withdraw_label
 from incident_commander.incidents.people.edits import edit_postmortem, require_readable_postmortem
 from incident_commander.incidents.people.requests import PostmortemAsked
@@ -111,3 +112,33 @@ async def test_a_limited_role_cannot_replace_the_text_that_it_cannot_read(tmp_pa
                 await record_labels(unit, [(ledger.label("checkout", "bad_deploy", confirms=True).record.label, None)])
         whole = (await load_record(database, "inc-1")).postmortem
         assert ("card declined" in whole, "Ben confirmed it." in whole) == (True, True)
+
+
+def test_a_rejected_diagnosis_leaves_only_the_decisions_of_people_behind():
+    since = BEGAN - timedelta(minutes=20)
+    place = Location(
+        service="checkout", verdict="likely", probability=0.9, fault="bad_deploy", fault_probability=0.9, since=since
+    )
+    gap = Gap(signal="traces", reason="no source of traces is configured", remedy="connect one", has_no_source=True)
+    ledger = Ledger().diagnose(QUOTING.updated({"location": place, "gaps": (gap,)})).vote(ROLLBACK).acknowledge("Ana")
+    ledger.answer("denied")
+    ledger.write("incident.edited", {"field": "severity", "from": "high", "to": "critical"}, "Ana")
+    ledger.write("incident.handed_over", {"to": "Ben", "before": "Ana", "reason": ""}, "Ana")
+    ledger.show(taken_by="Ben").acknowledge("Cy").close()
+    of_diagnosis = ("first showed in the telemetry", "card declined", "since its last release", "Deployed checkout 7")
+
+    def write():
+        return write_postmortem(ledger.incident, ledger.events, [deploy("checkout", "7", 21)])
+
+    assert all(words in write() for words in of_diagnosis)
+    assert "Connect traces" not in write()
+    ledger.label("payments", "bad_config")
+    assert not any(words in write() for words in of_diagnosis)
+    for key_event in (
+        "Ana denied: Roll back release 7 of checkout",
+        "Ana changed the severity from high to critical",
+        "Ana handed the incident over to Ben",
+        "Cy took the incident over from Ben",
+        "Ben corrected the cause",
+    ):
+        assert f"| {key_event}" in write()

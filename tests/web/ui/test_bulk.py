@@ -56,7 +56,7 @@ async def test_only_permitted_incidents_change_and_the_others_are_named(operatio
     assert await groups(operations) == [group, group, *before[2:]]
 
     assert not (await run_bulk_command(operations, ADA, result.undo)).is_partial
-    assert await groups(operations) == (["working", "working", *before[2:]] if group == "over" else before)
+    assert await groups(operations) == (["needs_you", "needs_you", *before[2:]] if group == "over" else before)
 
 
 async def test_acknowledging_takes_nothing_from_others_and_undo_keeps_earlier_acknowledgements(operations):

@@ -77,7 +77,7 @@ def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:
     explained = build_incident_explanation(record)
     resolved = record_of(diagnosis, "resolved")
     told = build_story(record)
-    row = add_story(build_incident_row(record.incident, "working"), record.incident, told)
+    row = add_story(build_incident_row(record.incident, "working", told), record.incident, told)
     return {
         "summary": f"{page.overview.cause.headline} {page.overview.cause.missing}",
         "timeline": describe_ledger_event(record.events[-1]).line,

@@ -59,6 +59,8 @@ _SETBACKS = select(_EVENT.sequence).where(
 )
 _CAN_WAIT = (_INCIDENT.severity == "low") & ~_SETBACKS.exists()
 """A low-severity incident can wait, unless a fix for it has gone wrong."""
+_PAGES = IS_REAL & (_INCIDENT.severity.in_(URGENT) | _INCIDENT.document.contains('"is_paged":true', autoescape=True))
+"""An incident pages people until one of them acknowledges it, whatever the agents are doing."""
 _URGENCY = case((_ASKS & _INCIDENT.severity.not_in(URGENT), SEVERITIES.index(URGENT[-1])), else_=_SEVERITY)
 """An incident that is waiting for approval is listed as urgent, regardless of its severity."""
 
@@ -270,11 +272,13 @@ def _options(filters: Filters) -> dict[str, bool]:
 
 
 def _group(moment: ListingMoment) -> ColumnElement[Group]:
+    """Return `Story.group` as SQL, so that thousands of incidents can be counted. Only the list knows of silences."""
     return case(
         (~_OPEN, "over"),
         (or_(_INCIDENT.snoozed_until > moment.now, _INCIDENT.id.in_(_literals(moment.silenced))), "quiet"),
         (_ASKS, "needs_you"),
         (_INCIDENT.taken_by != "", "taken"),
+        (_PAGES, "needs_you"),
         (_INCIDENT.status == "escalated", case((_CAN_WAIT, "low"), else_="needs_you")),
         else_="working",
     )

@@ -14,7 +14,6 @@ from ..results import TrendRow, build_risk_trend_rows, build_trend_rows
 DAYS = 7
 WINDOW = f"{DAYS}d"
 LABELS = {
-    "recovery": ("Alert to recovery", "Until an outage's symptoms end"),
     "mttr": ("MTTR", "From the start until resolved"),
     "handled": ("Incidents handled", "Resolved or closed"),
     "prevented": ("Prevented", "Predicted problems avoided"),
@@ -22,10 +21,7 @@ LABELS = {
     "efficiency": ("Fixed automatically", "Without a person's help"),
 }
 """The name and the short definition of each figure, using the keys from incidents/impact/figures.py."""
-_MEASURED = {"recovery": "until the symptoms ended", "mttr": "from start to resolution"}
-"""What each mean duration measures, as it follows the number of incidents that it counts."""
 _WITHOUT_DATA = {
-    "recovery": "No outage has recovered yet",
     "mttr": "No outage has been resolved yet",
     "prevented": "No forecast has been scored yet",
 }
@@ -109,7 +105,7 @@ def _build_prevented_figure(count: TrendRow, share: TrendRow) -> KeyFigure:
 def _mttr(figures: Mapping[str, Figure]) -> tuple[str, str, str]:
     """Return the key and the label of the MTTR to show, and the kind of incident that it counts.
 
-    The figure next to it counts only outages, so this one does too. Warnings often stay open for hours.
+    It counts only outages if there are any, because warnings often stay open for hours.
     """
     if "mttr_all" not in figures:
         return "mttr", "MTTR", "incident"
@@ -119,7 +115,7 @@ def _mttr(figures: Mapping[str, Figure]) -> tuple[str, str, str]:
 
 
 def _describe_undetected_time(figures: Mapping[str, Figure]) -> str:
-    """Say how much of the MTTR of demo incidents passed before the alert, which the time to recovery leaves out."""
+    """Say how much of the MTTR of demo incidents passed before the alert."""
     mttd = figures["mttd"]
     minutes = round((mttd.value or 0) / 60)
     is_comparable = mttd.sample_size == figures["mttr"].sample_size
@@ -127,10 +123,10 @@ def _describe_undetected_time(figures: Mapping[str, Figure]) -> str:
 
 
 def _note(key: str, row: TrendRow, incidents: str, remark: str) -> str:
-    if key not in _MEASURED:
+    if key != "mttr":
         return f"{row.change} from the prior week" if row.change else LABELS[key][1]
     change = f"{row.change.lower()} week over week" if row.change else ""
-    return f"{incidents}, {change or remark or _MEASURED[key]}"
+    return f"{incidents}, {change or remark or 'from start to resolution'}"
 
 
 def _bars(values: Sequence[float | None]) -> tuple[int, ...]:

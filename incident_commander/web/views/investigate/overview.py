@@ -129,7 +129,12 @@ def _unread(summary: TelemetrySummary, failed: Sequence[Gap], unconnected: Seque
         sentences.append(f"No telemetry from {abbreviate_name_list(names)}.")
     # Calls can also be learned from logs and configuration. If the map shows some, the topology is not missing.
     missing = (gap.signal for gap in unconnected if gap.signal != "topology" or not summary.calls)
-    if signals := list(dict.fromkeys(map(text.format_signal_name, missing))):
+    signals = list(dict.fromkeys(map(text.format_signal_name, missing)))
+    # Hosts, clusters and alerts report a few metrics themselves.
+    if "metrics" in signals and any(item.kind == "metric" for item in summary.items):
+        signals.remove("metrics")
+        sentences.append("To see more metrics, connect a source such as Prometheus or CloudWatch.")
+    if signals:
         sentences.append(f"No source is connected for {text.join_with_and(signals)}.")
     return text.join_sentences(*sentences) or "No source reported a failure."
 

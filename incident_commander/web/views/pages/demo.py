@@ -7,9 +7,9 @@ from incident_commander.core.base import Value
 from incident_commander.core.earlier_wording.reasons import update_stored_wording
 from incident_commander.core.record import Comparison, IncidentRecord
 from incident_commander.core.store import Unit
+from incident_commander.core.story import build_story
 from incident_commander.core.telemetry import MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
-from incident_commander.core.times import compute_incident_times
 from incident_commander.demo.runs.demo import find_newest_demo
 from incident_commander.incidents.collecting.snapshots import load_alerted
 
@@ -101,11 +101,10 @@ def _sentence(record: IncidentRecord) -> str:
     if incident.ended_at is not None:
         if incident.status != "resolved":
             return f"The demo ended without a fix: {update_stored_wording(record.status_reason).removesuffix('.')}."
-        recovered_at = compute_incident_times(record).recovered_at
-        if recovered_at is None or recovered_at <= incident.began_at:
+        if (seconds := build_story(record).duration_seconds) is None:
             return "The agents resolved the incident."
-        took = text.format_time_between(incident.began_at, recovered_at)
-        return f"The agents resolved the incident. On the shop's faster clock, it recovered {took} after the alert."
+        lasted = text.format_duration(seconds)
+        return f"The agents resolved the incident. On the shop's faster clock, it lasted {lasted}."
     match started.payload["stage"] if started else "detect":
         case "detect":
             return "An alert has fired. The detection agent is looking for abnormal metrics."

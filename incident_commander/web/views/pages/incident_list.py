@@ -10,7 +10,6 @@ from typing import NamedTuple, cast
 from incident_commander.alerts.naming.identity import normalise_environment
 from incident_commander.core.alert import URGENT
 from incident_commander.core.base import Value
-from incident_commander.core.event import Event
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Unit
 from incident_commander.core.store.repositories.incident_list import (
@@ -21,7 +20,7 @@ from incident_commander.core.store.repositories.incident_list import (
     ListingMoment,
     Sorting,
 )
-from incident_commander.core.times import START_KINDS
+from incident_commander.core.story import Story
 
 from ..stories import load_stories
 from .address import PATHS, PERIODS, PageAddress
@@ -243,18 +242,13 @@ async def _today_first(
 async def _demo(unit: Unit, filters: Filters, moment: ListingMoment) -> _Section:
     demos = await unit.incident_list.list_recent_demos(filters, moment.now - MAX_DEMO_AGE, MAX_DEMO_ROWS)
     incidents = [incident for incident, _ in demos]
-    ended = [incident.id for incident in incidents if incident.ended_at]
-    events = await unit.ledger.of_incidents(ended, START_KINDS) if ended else ()
     stories = await load_stories(unit, incidents, None)
-    rows = [add_story(_demo_row(incident, events), incident, stories[incident.id]) for incident in incidents]
+    rows = [_demo_row(incident, stories[incident.id]) for incident in incidents]
     return _Section("practice", "Demo", len(rows), rows, PATHS["practice"])
 
 
-def _demo_row(incident: Incident, events: Sequence[Event]) -> IncidentSummaryRow:
-    waiting: Group = "needs_you" if incident.status == "escalated" else "working"
-    group: Group = "over" if incident.ended_at else "taken" if incident.taken_by else waiting
-    own_events = [event for event in events if event.incident_id == incident.id]
-    return build_incident_row(incident, group, own_events).updated({"group": "practice"})
+def _demo_row(incident: Incident, story: Story) -> IncidentSummaryRow:
+    return add_story(build_incident_row(incident, story.group, story).updated({"group": "practice"}), incident, story)
 
 
 def _heading(section: _Section) -> SectionRow:

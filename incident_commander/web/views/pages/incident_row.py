@@ -5,9 +5,7 @@ from collections.abc import Sequence
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import IncidentId, Value
-from incident_commander.core.event import Event, EventKind
 from incident_commander.core.incident import Incident
-from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.store.repositories.incident_list import Group
 from incident_commander.core.store.search.finding import is_label, parse_search_words
@@ -16,9 +14,7 @@ from incident_commander.core.story import Story, StoryFix
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.core.texts.wording import add_full_stop, format_duration, join_sentences
-from incident_commander.core.times import START_KINDS, compute_incident_times
 from incident_commander.core.utilities.shortening import shorten_text
-from incident_commander.incidents.impact.facts import classify_ending
 
 from ..limited import Within
 from ..local_times import Verbatim, localise_text_times
@@ -30,7 +26,6 @@ GROUP_NAMES: dict[Group, str] = {
     "quiet": "Silenced", "over": "Resolved",
 }  # fmt: skip
 ENDINGS = {"resolved": "Resolved", "escalated": "Handed to a person"}
-_READ: tuple[EventKind, ...] = ("incident.status_changed", *START_KINDS)
 _MAX_SUMMARY_LENGTH, _BEFORE_MATCH = 120, 3
 """The maximum number of characters in a row's summary, and the number of words shown before a search match."""
 _MAX_FIX_LENGTH = 300
@@ -97,10 +92,8 @@ async def build_incident_rows(
     Args:
         within: The services that the reader may see. Only a reader of all services gets a model's own words.
     """
-    ended = [each.id for each in incidents if each.ended_at]
-    events = await unit.ledger.of_incidents(ended, _READ) if ended else ()
-    rows = [build_incident_row(each, group, [e for e in events if e.incident_id == each.id]) for each in incidents]
     stories = await load_stories(unit, incidents, within, is_signed_in=is_signed_in)
+    rows = [build_incident_row(incident, group, stories[incident.id]) for incident in incidents]
     return [add_story(row, incident, stories[incident.id]) for row, incident in zip(rows, incidents, strict=True)]
 
 
@@ -119,39 +112,34 @@ def add_story(row: IncidentSummaryRow, incident: Incident, story: Story) -> Inci
             **{name: localise_text_times(sentence, incident.began_at) for name, sentence in texts.items()},
             "by_model": cause.found_by in ("model", "both"),
             "fix_state": fix.state,
-            "fix_label": "Merged" if row.is_merged else fix.label,
+            "fix_label": fix.label,
             "step": find_pipeline_step(incident, fix),
             "needs_acknowledgement": step.kind == "acknowledge" and row.group != "quiet",
         }
     )
 
 
-def build_incident_row(incident: Incident, group: Group, events: Sequence[Event] = ()) -> IncidentSummaryRow:
-    """Build an incident's row without the details from its alerts.
-
-    For an ended incident, `events` must include the kinds in _READ.
-    """
-    record = IncidentRecord(incident, tuple(each for each in events if each.kind in _READ))
-    times, end = compute_incident_times(record), record.latest("incident.status_changed")
-    merged = end is not None and classify_ending(end.key, end.payload) == "merged"
-    lasted = _describe_duration(times.duration.seconds) if times.duration else ""
-    runs = incident.ended_at is None and incident.clock == "wall"
+def build_incident_row(incident: Incident, group: Group, story: Story) -> IncidentSummaryRow:
+    """Build an incident's row with its state and its times, but without its cause, its fix and its alerts."""
+    is_merged, runs = story.fix.state == "merged", not story.is_over and incident.clock == "wall"
+    started_at = story.started_at or incident.began_at
+    lasted = "" if story.duration_seconds is None else _describe_duration(story.duration_seconds)
     # The demo company has its own calendar, whose dates would only confuse.
-    began = "" if incident.clock == "simulated" else format_local_time(times.started_at, "%d %b %H:%M")
+    began = "" if incident.clock == "simulated" else format_local_time(started_at, "%d %b %H:%M")
     return IncidentSummaryRow(
         id=incident.id,
         title=incident.title,
         severity=incident.severity,
         group=group,
-        state="Merged" if merged else _state(incident, group),
-        is_merged=merged,
+        state=story.fix.label if is_merged else _state(incident, group),
+        is_merged=is_merged,
         asks=incident.status == "awaiting_approval",
         services=format_shortened_list(incident.services, 4),
         other_services=format_shortened_list([each for each in incident.services if each not in incident.title], 2),
         environment=incident.environment or "",
         taken_by=incident.taken_by,
         initials="".join(word[0] for word in re.findall(r"[^\W_]+", incident.taken_by.partition("@")[0])[:2]).upper(),
-        since=times.started_at.isoformat(timespec="seconds") if runs else "",
+        since=started_at.isoformat(timespec="seconds") if runs else "",
         when="" if runs else ", ".join(filter(None, (began, lasted))),
         practice=incident.traits.simulated,
     )

@@ -16,7 +16,7 @@ from incident_commander.core.utilities.grouping import group_by
 from incident_commander.incidents.postmortem.alert_history import FiringPeriod, reconstruct_firings
 
 from ..charts import ChartView, Tick
-from ..pages.incident.plots import draw_metric_plots
+from ..pages.incident.plots import draw_metric_plots, remove_rejected_metrics
 
 MAX_LANES = 7
 _MIN_BAR_WIDTH_PERCENT = 0.5
@@ -55,7 +55,7 @@ class PostmortemFigure(Value):
 
 def build_postmortem_figure(record: IncidentRecord, snapshot: Snapshot) -> PostmortemFigure | None:
     """Return the figure of an incident, or None if it has neither a metric nor an alert."""
-    for trace in snapshot.traces:
+    for trace in remove_rejected_metrics(record, snapshot).traces:
         if charts := draw_metric_plots(record, snapshot.updated({"traces": (trace,)})):
             return _build_metric_figure(record, trace, charts[0])
     alerts = reconstruct_firings(record)

@@ -10,6 +10,7 @@ from incident_commander.core.privacy.concealment import conceal_item
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.store.repositories.pins import load_pins
+from incident_commander.core.times import is_being_measured
 from incident_commander.incidents.collecting.snapshots import load_snapshot
 from incident_commander.incidents.people.versions import (
     POSTMORTEM,
@@ -33,6 +34,7 @@ from .status.file import StatusFile
 
 Audience = Literal["internal", "public"]
 STILL_OPEN = "> **This incident is still open.** This report is preliminary."
+BEING_MEASURED = "> **This incident has just ended.** Its start and its duration are still being measured."
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +86,8 @@ def load_postmortem(
         current = add_saved_items(source, record) if is_newest else source
         shown = add_pins_to_postmortem(add_model_title(insert_notice(current, notice), record), pins)
     shown = add_open_incident_notice(shown) if is_open else shown
+    if written is None and source == generated and is_being_measured(record):
+        shown = insert_notice(shown, BEING_MEASURED)
     return PostmortemVersion(source, shown, len(versions) if number is None else number, versions)
 
 

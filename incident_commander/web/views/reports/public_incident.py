@@ -11,7 +11,7 @@ from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story.updates import NOTE_EVENTS, list_updates
 from incident_commander.core.texts import wording as text
-from incident_commander.core.times import START_KINDS, compute_incident_times
+from incident_commander.core.times import START_KINDS, compute_incident_times, read_end_time
 from incident_commander.incidents.impact.facts import classify_ending
 
 Level = Literal["disrupted", "degraded"]
@@ -118,7 +118,7 @@ def build_public_incident(record: IncidentRecord, components: tuple[str, ...]) -
                 began = datetime.fromisoformat(str(event.payload.get("began_at", at)))
                 start, step = min(at, max(began, updates[-1].at)), "recurred"
         elif to in _ENDED:
-            spans.append(OpenPeriod(start=start, end=at))
+            spans.append(OpenPeriod(start=start, end=max(start, read_end_time(event.payload, at))))
             start, step = None, "resolved"
         elif event.kind == "action.received" and event.payload.get("applied"):
             step = "monitoring"

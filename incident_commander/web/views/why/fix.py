@@ -62,8 +62,9 @@ def _select_fix_events(record: IncidentRecord, story: Story) -> IncidentRecord |
     newest = record.newest_investigation
     if newest.chosen is None or newest.chosen.action is None or newest.latest("action.requested"):
         return None
-    # The story of an incident that has ended names no fix that did not run, but a person can still rate that fix.
-    return newest if story.is_over or is_same_plan(newest.chosen, find_plan(record, story.fix.plan)) else None
+    # The story names no rejected fix, and after the end none that did not run, but a person can still rate that fix.
+    is_unnamed = story.is_over or story.fix.is_rejected
+    return newest if is_unnamed or is_same_plan(newest.chosen, find_plan(record, story.fix.plan)) else None
 
 
 def _stop_waiting(check: CheckRow) -> CheckRow:

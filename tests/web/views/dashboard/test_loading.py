@@ -148,7 +148,7 @@ async def test_durations_are_shown_only_when_they_are_final(team):
         return await build_key_figures(results, datetime.now(UTC), is_demo=True, shown=shown)
 
     ended = await after(*ledgers.incident("drill", 0, 7))
-    assert [(each.key, each.value) for each in ended[:3]] == [("recovery", ""), ("mttr", ""), ("handled", "1")]
+    assert [(each.key, each.value) for each in ended[:2]] == [("mttr", ""), ("handled", "1")]
     tab = await Pages(team.commander.operations, None).page(PageAddress.of("/ops/insights", {"tab": "results"}))
     assert [(row.known, row.note) for row in tab.demo_figures if row.key == "mttr"] == [(False, "Being measured")]
     compared = ledgers.compared("drill", 1, 2)
@@ -156,9 +156,9 @@ async def test_durations_are_shown_only_when_they_are_final(team):
     final = await after(
         compared.updated({"payload": compared.payload | measured}), ledgers.event("drill", "postmortem.written", 8)
     )
-    assert [(each.value, each.practice) for each in final[:2]] == [("2 min 30 s", True), ("16 min", True)]
-    assert final[1].note == "1 incident, undetected for 10 min"
-    assert (await after(*ledgers.incident("drill-2", 20, 1), shown=final))[:2] == final[:2]
+    assert (final[0].value, final[0].practice) == ("16 min", True)
+    assert final[0].note == "1 incident, undetected for 10 min"
+    assert (await after(*ledgers.incident("drill-2", 20, 1), shown=final))[:1] == final[:1]
 
 
 @pytest.mark.usefixtures("processes")

@@ -294,3 +294,12 @@ def test_nothing_gets_a_green_tick_while_a_source_could_not_be_read():
     failed, complete = tab(), tab(SUMMARY.updated({"gaps": ()}))
     assert (list_service_states(failed)["mail"], failed.overview.has_healthy) == ("partly_read", False)
     assert (list_service_states(complete)["mail"], complete.overview.has_healthy) == ("normal", True)
+
+
+def test_metrics_that_are_shown_are_not_said_to_have_no_source():
+    gap = Gap(signal="metrics", reason="no source of metrics is configured", remedy="connect one", has_no_source=True)
+    blind = SUMMARY.updated({"gaps": (gap,)})
+    assert tab(blind).overview.unread.endswith(
+        "To see more metrics, connect a source such as Prometheus or CloudWatch."
+    )
+    assert tab(blind.updated({"items": ()})).overview.unread.endswith("No source is connected for metrics.")

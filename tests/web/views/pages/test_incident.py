@@ -5,13 +5,15 @@ from dataclasses import replace
 import pytest
 
 from incident_commander.core.settings import RECORDINGS
-from incident_commander.core.telemetry import AlertTrace, Change, Window
+from incident_commander.core.telemetry import AlertTrace, Change, MetricTrace, Snapshot, Window
 from incident_commander.demo.replay.recording import load_recording
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_tab
 from incident_commander.web.views.pages.incident.plots import draw_incident_plots
 from incident_commander.web.views.pages.incident.questions import search_incident_facts
 from incident_commander.web.views.pages.topology import build_topology_view
+from incident_commander.web.views.reports.figure import build_postmortem_figure
+from tests.core.story.ledgers import BEGAN, DATABASE, OPENED, RELEASE, Ledger
 from tests.web.ui import story
 
 
@@ -73,3 +75,37 @@ def test_no_deploy_is_only_said_of_a_time_that_was_read(leak):
     assert search_incident_facts("was checkout released?", data).text.startswith(
         "No change to checkout was recorded from"
     )
+
+
+@pytest.mark.parametrize(
+    ("services", "title"),
+    [
+        (("cart", "gateway"), "gateway error ratio"),
+        (("cart", "checkout"), "checkout error ratio (the likely cause is in checkout)"),
+        (("mail", "cart"), "cart error ratio (cart also has an alert)"),
+    ],
+)
+def test_the_first_plot_is_about_the_service_of_the_title_or_says_why_it_is_not(services, title):
+    incident = OPENED.updated({"title": "HighErrorRatio on gateway", "services": ("gateway", "cart")})
+    snapshot = Snapshot(traces=tuple(sample_trace(service, "error_ratio") for service in services))
+    assert draw_incident_plots(Ledger(incident).diagnose(RELEASE).record, snapshot)[0].title == title
+
+
+def test_the_plot_of_another_alert_than_that_of_the_title_says_so():
+    record = Ledger(OPENED.updated({"services": ("checkout", "cart")})).record
+    snapshot = Snapshot(alert=AlertTrace(name="Errors", key="1", trace=sample_trace("cart", "error_ratio")))
+    (plot,) = draw_incident_plots(record, snapshot)
+    assert plot.title == "Alert Errors: cart error ratio (another alert of this incident)"
+
+
+def test_the_evidence_of_a_rejected_diagnosis_is_not_plotted():
+    snapshot = Snapshot(traces=(sample_trace("orders-db", "disk_used_ratio"), sample_trace("checkout", "error_ratio")))
+    ledger = Ledger().diagnose(DATABASE)
+    assert build_postmortem_figure(ledger.record, snapshot).title.startswith("orders-db")
+    record = ledger.label("payments", "bad_config").record
+    assert build_postmortem_figure(record, snapshot).title.startswith("checkout error ratio")
+    assert [plot.title for plot in draw_incident_plots(record, snapshot)] == ["checkout error ratio"]
+
+
+def sample_trace(service, metric):
+    return MetricTrace(service=service, metric=metric, unit="ratio", start=BEGAN, interval_seconds=15, values=(0, 0.3))

@@ -28,7 +28,7 @@ OPEN = {
     "bad": {"status": "escalated", "severity": "critical", "environment": "Production", "services": ("mailer",)},
     "asks": {"status": "awaiting_approval", "severity": "high", "taken_by": "Ada"},
     "hers": {"status": "escalated", "taken_by": "Ada"},
-    "runs": {},
+    "runs": {"severity": "medium"},
     "snoozed": {"status": "escalated", "snoozed_until": datetime(2100, 1, 1, tzinfo=UTC)},
 }
 

@@ -64,7 +64,7 @@ def build_incident_header(data: IncidentData, now: datetime, silence: timedelta 
         symptom=describe_symptom(data),
         blind=explain_missing_telemetry(data) if data.is_blind else Remedy(),
     )
-    head = build_incident_row(incident, data.group, data.record.events)
+    head = build_incident_row(incident, data.group, build_story(data.record))
     return OpsView(head=head, about=about, suggestions=build_suggestions_view(data.record, now))
 
 

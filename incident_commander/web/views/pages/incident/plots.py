@@ -6,6 +6,7 @@ from math import ceil
 import numpy as np
 
 from incident_commander.core.fixes.approval_options import list_shown_options
+from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.resource_names import shorten_generated_name
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, build_story
@@ -13,6 +14,8 @@ from incident_commander.core.story.fix_run import find_newest_run, find_plan
 from incident_commander.core.telemetry import Change, MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
+from incident_commander.diagnosis.call_graph import find_service_names_in_text
+from incident_commander.diagnosis.meaning.metric_kinds import infer_metric_meaning
 from incident_commander.web.views.charts import (
     ChartSeries,
     ChartView,
@@ -32,18 +35,21 @@ _MIN_BASELINE_SAMPLES = 5
 def draw_incident_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
     """Return the charts of an incident, beginning with the alert's metric and its threshold.
 
-    Without that metric, the first chart is about the faulty service or an alerting one. If there is no such chart, the
-    result is empty, because a reader takes the first chart for the problem.
+    Without that metric, the first chart is about the faulty service or an alerting one, and its title says why unless
+    the incident's title names that service. If there is no such chart, the result is empty, because a reader takes the
+    first chart for the problem.
     """
-    alert = snapshot.alert
+    alert, snapshot = snapshot.alert, remove_rejected_metrics(record, snapshot)
     if alert is None:
-        return draw_metric_plots(record, snapshot.updated({"traces": _related_first(record, snapshot.traces)}))
+        return _draw_related_plots(record, snapshot)
     trace = alert.trace
     others = tuple(each for each in snapshot.traces if (each.service, each.metric) != (trace.service, trace.metric))
     first = _plot("plot-alert", trace, record, snapshot.changes, alert.threshold)
     watched = trace.service if trace.metric == alert.name else first.title
     name = shorten_generated_name(alert.name)
     title = f"Alert {name}: {watched}" if watched else f"Alert {name}"
+    if trace.service in record.incident.services and trace.service not in _list_title_services(record.incident):
+        title += " (another alert of this incident)"
     return first.updated({"title": title}), *draw_metric_plots(record, snapshot.updated({"traces": others}))
 
 
@@ -53,12 +59,41 @@ def draw_metric_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[Chart
     return tuple(_plot(f"plot-{number}", trace, record, snapshot.changes) for number, trace in enumerate(traces))
 
 
-def _related_first(record: IncidentRecord, traces: tuple[MetricTrace, ...]) -> tuple[MetricTrace, ...]:
-    """Put the metrics of the faulty and the alerting services first. Return none if there are only other metrics."""
-    faulty = (record.diagnosis.cause or record.diagnosis.place) if record.diagnosis else None
-    services = {*record.incident.services, *([faulty.service] if faulty else [])}
-    related = [trace for trace in traces if trace.service in services and _is_worth_plotting(trace)]
-    return (*related, *(each for each in traces if each.service not in services)) if related else ()
+def remove_rejected_metrics(record: IncidentRecord, snapshot: Snapshot) -> Snapshot:
+    """Keep only the symptoms and the metrics of the stated cause, if a person has rejected the diagnosis."""
+    diagnosis, label = record.diagnosis, record.standing_label
+    if diagnosis is None or label is None or not record.rejects(diagnosis):
+        return snapshot
+    suspect = diagnosis.place or diagnosis.hypotheses[0]
+
+    def is_relevant(trace: MetricTrace) -> bool:
+        if infer_metric_meaning(trace.metric, trace.unit).kind in ("latency", "errors"):
+            return trace.service in (*record.incident.services, *label.services)
+        return trace.service in label.services and trace.service != suspect.service
+
+    return snapshot.updated({"traces": tuple(filter(is_relevant, snapshot.traces))})
+
+
+def _draw_related_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
+    """Draw the services of the title and of the cause first, and then the other alerting ones."""
+    incident, cause = record.incident, build_story(record).cause
+    named = _list_title_services(incident)
+    reasons = {str(service): f" ({service} also has an alert)" for service in incident.services}
+    if cause.service and (cause.is_known or (record.diagnosis and record.diagnosis.place)):
+        reasons[cause.service] = f" (the {cause.certainty} cause is in {cause.service})"
+    traces = sorted(
+        filter(_is_worth_plotting, snapshot.traces),
+        key=lambda trace: (trace.service not in reasons, trace.service not in (*named, cause.service)),
+    )
+    if not traces or (service := traces[0].service) not in reasons:
+        return ()
+    first, *others = draw_metric_plots(record, snapshot.updated({"traces": tuple(traces)}))
+    return first if service in named else first.updated({"title": first.title + reasons[service]}), *others
+
+
+def _list_title_services(incident: Incident) -> tuple[str, ...]:
+    """Return the services that an incident is about. If its title names none, that is its first service."""
+    return find_service_names_in_text(incident.title, incident.services) or incident.services[:1]
 
 
 def _list_marks(record: IncidentRecord, changes: tuple[Change, ...]) -> list[tuple[datetime, str, Tone]]:
