@@ -17,6 +17,11 @@ PageOutcome = Literal["", "undelivered", "unanswered", "escalated"]
 CALL_PREFIX = "Call: "
 """The start of a message's line with the link to the call."""
 
+PAGE_MARK, NOTICE_MARK = "/update.published/page/", "/update.published/notice/"
+"""What follows the incident's ID in the key of a sent message's event. Workers of an earlier version would reject a new
+field in the payload. Their own keys have neither mark.
+"""
+
 NAMED_PREFIX = "named "
 """The prefix of the key under which a route's record of the alerts that were named is stored among the escalations."""
 

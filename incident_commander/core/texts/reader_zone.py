@@ -1,6 +1,6 @@
 """Writes times in the time zone of the person for whom a page is being computed. Elsewhere, the zone is UTC.
 
-Only `web/views/` and `web/ui/` may use this module, so the reader's zone cannot reach what is stored, signed or sent.
+Only `web/views/` and `web/ui/` may use the reader's zone, so that it cannot reach what is stored, signed or sent.
 """
 
 from collections.abc import Iterator
@@ -29,6 +29,14 @@ def find_time_zone(name: object) -> tzinfo:
         return UTC
     current = CURRENT_NAMES.get(name, name)
     return ZoneInfo(current) if current in _known_names() else UTC
+
+
+def parse_time_zone(name: str) -> tzinfo:
+    """Return the time zone with an IANA name. An empty name means UTC. Raises ValueError for any other name."""
+    zone = find_time_zone(name)
+    if zone is UTC and name.upper() not in ("", *map(str.upper, _NAMES_OF_UTC)):
+        raise ValueError(f"{name[:60]!r} is not a time zone; write one such as Europe/Berlin")
+    return zone
 
 
 @contextmanager

@@ -33,6 +33,8 @@ that has only a default price. `all` also includes upper bounds for impact that 
 the API.
 """
 
+MAX_TRANSIENT_SECONDS = 15 * 60
+"""An alert that fired for longer, and that a person responded to, may have cleared because of an unrecorded repair."""
 _OUTCOMES = TypeAdapter(list[PredictionOutcome])
 _PREDICTIONS = TypeAdapter(list[Prediction])
 _DIGESTS = TypeAdapter(list[Digest])
@@ -126,9 +128,21 @@ class IncidentFacts:
         return self.ending not in ("merged", "aborted") and not self.is_test
 
     @property
-    def is_outage(self) -> bool:
-        """Whether the incident was a real problem of high or critical severity, as opposed to a warning."""
+    def is_severe(self) -> bool:
+        """Whether the incident has high or critical severity, and was neither a false alarm nor a duplicate."""
         return self.ending == "outage" and self.severity in URGENT
+
+    @property
+    def is_outage(self) -> bool:
+        """Whether the incident was severe, and did not merely clear by itself without losing requests."""
+        is_long = (self.response.firing_seconds or 0) > MAX_TRANSIENT_SECONDS
+        may_be_repaired = is_long and self.acknowledged_at is not None
+        return self.is_severe and (may_be_repaired or not self.is_harmless)
+
+    @property
+    def is_harmless(self) -> bool:
+        """Whether the incident cleared by itself, and no lost requests were measured."""
+        return self.has_cleared_by_itself and not any(minutes.low for _, minutes in self.lost_minutes)
 
     @property
     def has_cleared_by_itself(self) -> bool:
@@ -182,7 +196,7 @@ class IncidentFacts:
         """Return the incident's cost, or None if `amounts` excludes it."""
         if self.is_demo or amounts == "all":
             return self.cost_usd
-        if not (self.services or self.is_outage):  # earlier releases charged such a warning with the losses of others
+        if not (self.services or self.is_severe):  # earlier releases charged such a warning with the losses of others
             return None
         return self.measured_usd if amounts == "estimated" or not self.default_prices else None
 
@@ -313,6 +327,8 @@ def _status_changed(facts: IncidentFacts, event: Milestone) -> None:
         facts.asked_at = facts.asked_at or event.occurred_at
     if status == "closed" and facts.resolved:
         return
+    if facts.ending == "merged":  # The merge is undone, but the other incident has adopted the pages.
+        facts.response.pages = []
     facts.handed_over = status == "escalated" and facts.is_demo
     ended = status in ("resolved", "closed") or facts.handed_over
     facts.ended_at = read_end_time(event.payload, event.occurred_at) if ended else None

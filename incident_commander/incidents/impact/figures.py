@@ -124,7 +124,7 @@ def _durations(totals: IncidentTotals, provenance: Provenance) -> dict[str, Figu
             "MTTR of outages",
             measure("mttr_all"),
             MEANINGS[TO_RESOLVE],
-            "No incident of high or critical severity has been resolved.",
+            "No outage has been resolved.",
             "outage",
         ),
         "time_to_person": mean(

@@ -3,7 +3,7 @@
 A group's profile is what its incidents have in common. It depends neither on the reader nor on the routes. Medians,
 times of day and lists cannot be computed from counts, so a group also has the ID and the times of each member.
 
-To change the meaning of a profile, add a migration that sets the documents of `day_totals` to NULL.
+To change the meaning of a profile, raise TOTALS_VERSION in `history.py`.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -28,15 +28,15 @@ WAITS_MINUTES = (1, 2, 3, 5, 10, 15)
 _SELECTIONS: dict[str, Callable[[IncidentFacts], object]] = {
     "handled": lambda facts: facts.ended_at,
     "efficiency": lambda facts: facts.resolved and not facts.by_people,
-    "noise_reduction": lambda _: True,
-    "mtbf": lambda facts: facts.is_outage,
     "ai_spend": lambda facts: facts.ending == "outage" and facts.ai_usd is not None,
 }
 """Whether an incident counts for a figure that is neither a mean duration nor a cost."""
 _COSTS = {"cost": IncidentFacts.cost, "cost_avoided": IncidentFacts.saving}
 _SHOWN_AMOUNTS: tuple[Amounts, ...] = ("measured", "estimated")
 FIGURES_OF_INCIDENTS = frozenset((*DURATIONS, *_SELECTIONS, *_COSTS))
-"""The keys of the figures that are computed from incidents. The others come from forecasts or the cost file."""
+"""The keys of the figures that are computed from incidents. The others come from forecasts or the cost file,
+or are only in the API.
+"""
 P = TypeVar("P")
 
 
@@ -165,7 +165,6 @@ def _describe_response(facts: IncidentFacts) -> tuple[ResponseProfile, GroupMemb
     if facts.is_demo:
         return None
     response, rule = facts.response, facts.response.leading_rule
-    is_harmless = facts.has_cleared_by_itself and not any(minutes.low for _, minutes in facts.lost_minutes)
     outlasting = (wait for wait in WAITS_MINUTES if (response.firing_seconds or 0) < 60 * wait)
     profile = ResponseProfile(
         rule=rule.name if rule else None,
@@ -177,8 +176,8 @@ def _describe_response(facts: IncidentFacts) -> tuple[ResponseProfile, GroupMemb
         has_ended=facts.ended_at is not None,
         is_false_alarm=response.is_false_alarm,
         has_cleared_by_itself=facts.has_cleared_by_itself,
-        is_harmless=is_harmless,
-        outlasting_wait=next(outlasting, None) if is_harmless else None,
+        is_harmless=facts.is_harmless,
+        outlasting_wait=next(outlasting, None) if facts.is_harmless else None,
         cause=get_cause(facts),
         held_fix=facts.review.held_fix if facts.review else "",
     )

@@ -7,7 +7,8 @@ Only the leader stores facts, so showing a figure never writes to the database.
 The database also has the totals of each day. Changing a row of facts marks them as outdated, until the leader has added
 them up again. For such a day, a process uses the facts.
 
-To change the meaning of stored facts, add a migration that deletes the rows, the totals and the checkpoint.
+To change the meaning of stored facts, add a migration that deletes the rows, the totals and the checkpoint. If only the
+totals change, raise TOTALS_VERSION.
 """
 
 import asyncio
@@ -22,6 +23,7 @@ from pydantic import BaseModel, TypeAdapter, ValidationError
 from incident_commander.core.base import IncidentId, find_day_start
 from incident_commander.core.impact import Costs
 from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.store import Database
 from incident_commander.core.store.chain import Archived
 from incident_commander.core.store.keys import ValueKey
@@ -41,6 +43,8 @@ MAX_EVENTS_BEHIND = 5000
 """How many events a page may apply before it is shown. With more, it says that the counting is not finished."""
 MAX_FOLLOWED_INCIDENTS = 500
 """After this many new incidents, the facts in memory are dropped. They are loaded again when they are needed."""
+TOTALS_VERSION = 1
+"""The totals of another version are added up again. After a migration, an older leader could still store its own."""
 _EVER = datetime.min.replace(tzinfo=UTC)
 _DAY = timedelta(days=1)
 _FACTS = TypeAdapter(IncidentFacts)
@@ -55,6 +59,7 @@ class _Checkpoint(BaseModel):
     costs: list[tuple[datetime, Costs]] = []
     archived_at: datetime | None = None
     last_at: datetime | None = None
+    totals_version: int = 0
 
 
 FACTS_CHECKPOINT = ValueKey("incident facts", _Checkpoint)
@@ -73,6 +78,7 @@ class StoredHistory:
         self._database = database
         self.revision = self.edits = 0
         self.share_read = 0.0
+        self._has_stored = False
         self._start_at(_Checkpoint())
 
     def _start_at(self, checkpoint: _Checkpoint) -> None:
@@ -111,13 +117,14 @@ class StoredHistory:
             documents = await unit.milestones.read_day_totals(column, first, period.end, until)
         if checkpoint and checkpoint.sequence >= self._read:
             self._forget_changes()  # The leader has stored them.
+        is_same_version = checkpoint is not None and checkpoint.totals_version == TOTALS_VERSION
         usable = {
             day: document
             for day, document in documents.items()
-            if document is not None and period.holds(day) and day not in self._changed_days
+            if is_same_version and document is not None and period.holds(day) and day not in self._changed_days
         }
         totals = await asyncio.to_thread(_parse_days, usable, parse)
-        await self._load_facts(documents.keys() - totals.keys())
+        await self.load_facts(documents.keys() - totals.keys())
         return totals
 
     async def load_incidents(self, incidents: Collection[IncidentId]) -> None:
@@ -126,7 +133,7 @@ class StoredHistory:
             async with self._database.read() as unit:
                 self._adopt(_parse(await unit.milestones.read_facts_of(missing)))
 
-    async def _load_facts(self, days: Collection[datetime]) -> None:
+    async def load_facts(self, days: Collection[datetime]) -> None:
         """Load the stored facts of some days."""
         if not (days := sorted(set(days) - self._loaded_days)):
             return
@@ -139,7 +146,7 @@ class StoredHistory:
 
     async def store(self) -> None:
         """Store the facts that have changed, unless another process has stored newer ones."""
-        if self._read == self._stored:
+        if self._read == self._stored and self._has_stored:
             return
         history, rows = self.history, []
         async for incident_id in iterate_in_time_slices(self._changed & history.incidents.keys()):
@@ -147,12 +154,20 @@ class StoredHistory:
             document = _FACTS.dump_json(facts, exclude_defaults=True).decode()
             rows.append(StoredFacts(incident_id, facts.counted_at, document))
         checkpoint = _Checkpoint(
-            sequence=self._read, costs=history.costs, archived_at=history.archived_at, last_at=history.last_at
+            sequence=self._read,
+            costs=history.costs,
+            archived_at=history.archived_at,
+            last_at=history.last_at,
+            totals_version=TOTALS_VERSION,
         )
         async with self._database.write() as unit:
-            if (await unit.values.get(FACTS_CHECKPOINT) or _Checkpoint()).sequence < self._read:
+            stored = await unit.values.get(FACTS_CHECKPOINT) or _Checkpoint()
+            if (stored.sequence, stored.totals_version) < (self._read, TOTALS_VERSION):
                 await unit.milestones.replace_facts(self._changed, rows)
                 await unit.values.put(FACTS_CHECKPOINT, checkpoint)
+                if stored.totals_version != TOTALS_VERSION:
+                    await unit.milestones.outdate_all_days()
+        self._has_stored = True
         self._forget_changes()
 
     async def store_next_day(self, before: datetime) -> bool:
@@ -189,7 +204,7 @@ class StoredHistory:
             events = await unit.milestones.between(self._read, last)
             scopes = await unit.milestones.scopes(self._read, last)
             touched = {event.incident_id for event in events} | {scope.incident_id for scope in scopes}
-            touched.update(*map(_list_archived, events))
+            touched.update(*map(_list_archived, events), filter(None, map(_find_successor, events)))
             if missing := touched - incidents.keys():
                 self._adopt(_parse(await unit.milestones.read_facts_of(missing)))
         self._note_days(touched)  # before archived incidents are dropped
@@ -209,6 +224,10 @@ class StoredHistory:
 
     def _add(self, event: Milestone) -> None:
         known = self.history.incidents.get(event.incident_id)
+        successor = self.history.incidents.get(_find_successor(event))
+        if known and successor and successor.last_sequence < event.sequence:
+            successor.response.adopt_pages(known.response)
+            successor.last_sequence = event.sequence
         if (known and event.sequence <= known.last_sequence) or event.incident_id in self._archived:
             return
         try:
@@ -260,6 +279,12 @@ def _list_archived(event: Milestone) -> Sequence[IncidentId]:
         if event.kind == "incidents.archived":
             return Archived.model_validate(event.payload).incidents
     return ()
+
+
+def _find_successor(event: Milestone) -> IncidentId:
+    """Return the incident into which an event has merged its own, or an empty ID."""
+    is_change = event.kind == "incident.status_changed" and isinstance(event.payload, dict)
+    return IncidentId(read_coded_reason(event.kind, event.payload).successor if is_change else "")
 
 
 def _sum_day(day: datetime, documents: Sequence[str]) -> dict[DayColumn, str]:

@@ -1,11 +1,13 @@
 """Extracts from a real incident's ledger events which alerts fired, who was paged, and how the incident ended."""
 
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import lru_cache
+from operator import attrgetter
 from typing import NamedTuple, cast
 
 from incident_commander.core.alert import DECLARED_SOURCE, SEVERITIES, URGENT, Severity, is_worse
+from incident_commander.core.oncall.notification import NOTICE_MARK, PAGE_MARK
 from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.store.repositories.milestones import Milestone
@@ -13,6 +15,8 @@ from incident_commander.core.texts.wording import format_as_one_line
 
 MAX_RULES = 10
 """How many alert rules are remembered for an incident. Only the leading one is shown, unless its alerts are moved."""
+MAX_REMINDER_DELAY = timedelta(hours=1)
+"""How long after a counted page another one is only a reminder. A later one disturbs the recipient again."""
 
 
 class FiredRule(NamedTuple):
@@ -28,7 +32,8 @@ class DeliveredPage(NamedTuple):
     """The first page that reached a recipient in one occurrence of an incident.
 
     Attributes:
-        occurrence: How often the incident had been reopened before.
+        occurrence: How often the incident had been reopened, or had paged somebody again, before. It is negative for
+            the page of an incident that was merged into this one.
         recipient: A person or a shared channel of the routes. It is empty for a channel that gets every message.
     """
 
@@ -42,8 +47,9 @@ class ResponseFacts:
     """The alerts and pages of one real incident, and what people and the agents did about it.
 
     Attributes:
-        was_urgent: Whether the incident has had high or critical severity. Messages count as pages only from then on.
+        was_urgent: Whether the incident has had high or critical severity.
         responder: Who responded first. It is empty if nobody did, or if the sender of the alerts named nobody.
+        repeats: How often the incident has paged somebody again after more than MAX_REMINDER_DELAY.
         refired_at: When the alert that last reopened the incident began to fire.
         firing_seconds: The longest time for which the alerts fired in one occurrence.
         has_run_fix: Whether a fix was applied, whatever became of it.
@@ -55,6 +61,7 @@ class ResponseFacts:
     was_urgent: bool = False
     responder: str = ""
     reopenings: int = 0
+    repeats: int = 0
     refired_at: datetime | None = None
     firing_seconds: float | None = None
     has_run_fix: bool = False
@@ -83,12 +90,19 @@ class ResponseFacts:
                 self.was_urgent |= event.payload["to"] in URGENT
             case "alert.expired":
                 self.was_ended_otherwise = True
-            case "update.published" if self.was_urgent:
+            case "update.published" if self._is_page(event):
                 self._add_pages(event)
             case "action.received":
                 self.has_run_fix |= bool(event.payload.get("applied"))
             case "incident.status_changed":
                 self._change_status(event)
+
+    def adopt_pages(self, merged: "ResponseFacts") -> None:
+        """Add the pages of an incident that was merged into this one, as occurrences of their own."""
+        lowest = min([0, *(page.occurrence for page in self.pages)])
+        highest = max((page.occurrence for page in merged.pages), default=0)
+        adopted = (page._replace(occurrence=page.occurrence - highest + lowest - 1) for page in merged.pages)
+        self.pages = sorted([*self.pages, *adopted], key=attrgetter("at"))
 
     def _add_alert(self, event: Milestone) -> None:
         severity, source = cast(Severity, event.payload["severity"]), str(event.payload.get("source", ""))
@@ -104,14 +118,20 @@ class ResponseFacts:
         if len(self.rules) < MAX_RULES or all(is_worse(severity, rule.severity) for rule in self.rules):
             self.rules.append(FiredRule(name, source, severity, 1))
 
+    def _is_page(self, event: Milestone) -> bool:
+        """Earlier versions did not mark their pages, so their messages to those on call count in urgent incidents."""
+        return PAGE_MARK in event.key or (self.was_urgent and NOTICE_MARK not in event.key)
+
     def _add_pages(self, event: Milestone) -> None:
-        reached = {page.recipient for page in self.pages if page.occurrence == self.reopenings}
-        for channel in cast(list[str], event.payload.get("delivered_to", [])):
-            owner, separator, _ = channel.partition(": ")
-            recipient = owner if separator else ""
+        names = (channel.partition(": ") for channel in cast(list[str], event.payload.get("delivered_to", [])))
+        recipients = dict.fromkeys(owner if separator else "" for owner, separator, _ in names)
+        reached = {page.recipient: page.at for page in self.pages if page.occurrence == self.reopenings + self.repeats}
+        if any(event.occurred_at - at > MAX_REMINDER_DELAY for name, at in reached.items() if name in recipients):
+            self.repeats += 1
+            reached.clear()
+        for recipient in recipients:
             if recipient not in reached:
-                reached.add(recipient)
-                self.pages.append(DeliveredPage(self.reopenings, recipient, event.occurred_at))
+                self.pages.append(DeliveredPage(self.reopenings + self.repeats, recipient, event.occurred_at))
 
     def _change_status(self, event: Milestone) -> None:
         change = event.payload

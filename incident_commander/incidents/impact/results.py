@@ -26,7 +26,7 @@ from .model_record import ModelRecord, compute_model_records
 from .periods import Period
 from .selection import TeamScope, Within, select_incidents
 from .totals import OPEN_BY_AGE, OUTAGES_BY_LENGTH, IncidentTotals, TimeTotals, combine_totals
-from .trends import HOURLY_SPAN, Step, compute_trend_steps, sum_by_time
+from .trends import HOURLY_SPAN, Step, compute_trend_steps, list_divided_days, sum_by_time
 
 STORE_SECONDS = 5.0
 """How often the leader counts new events and stores the facts."""
@@ -74,14 +74,15 @@ class EnvironmentResults(Value):
 
     Attributes:
         open: The number of incidents that have not ended. They have no duration or cost yet.
-        outages: The number of incidents of high or critical severity, excluding false alarms.
+        outages: The number of incidents of high or critical severity, excluding false alarms and alerts that cleared
+            by themselves.
         estimable: The number of incidents that have measured impact but only default prices.
         longest_outages: The longest outages that have ended.
         oldest_open: The oldest open incidents, with outages listed before warnings.
         measuring_since: When the newest incident ended whose impact has not been measured yet. It is not exported.
         has_run_fix: Whether a fix was applied in any of the incidents. It is not exported.
         dismissed: The number of false alarms and duplicates. It is not exported.
-        cleared_outages: The number of outages that cleared by themselves. It is not exported.
+        cleared_alerts: The number of severe incidents that are no outages. It is not exported.
     """
 
     incidents: int
@@ -95,7 +96,7 @@ class EnvironmentResults(Value):
     measuring_since: UtcDatetime | None = Field(default=None, exclude=True)
     has_run_fix: bool = Field(default=False, exclude=True)
     dismissed: int = Field(default=0, exclude=True)
-    cleared_outages: int = Field(default=0, exclude=True)
+    cleared_alerts: int = Field(default=0, exclude=True)
 
 
 class Results(Value):
@@ -212,7 +213,7 @@ class LedgerResults:
             )
 
         async def compute() -> tuple[Trend, int]:
-            totals = await self._sum_period(period, within, team)
+            totals = await self._sum_period(period, within, team, steps_until=now)
             earlier_totals = await self._sum_period(earlier, within, team) if earlier else None
             return await asyncio.to_thread(build, totals, earlier_totals), totals.incidents
 
@@ -295,13 +296,21 @@ class LedgerResults:
             cache[key] = _Cached(value, revision, time.monotonic() + seconds, count)
             return value
 
-    async def _sum_period(self, period: Period, within: Within, team: TeamScope | None = None) -> _PeriodTotals:
-        """Return the totals of a period, and load the facts of the incidents that they rank."""
+    async def _sum_period(
+        self, period: Period, within: Within, team: TeamScope | None = None, *, steps_until: datetime | None = None
+    ) -> _PeriodTotals:
+        """Return the totals of a period, and load the facts of the incidents that they rank.
+
+        Args:
+            steps_until: The present time, if the parts are used for the steps of a trend.
+        """
         parser = TotalsParser(within, team)
-        # If a period has parts of days, the steps of its trend do not begin at midnight.
-        totals_until = period.end - HOURLY_SPAN if period.has_whole_days else _EVER
-        days = await self._stored.load_days(period, parser.column, parser.parse, totals_until)
+        days = await self._stored.load_days(period, parser.column, parser.parse, period.end - HOURLY_SPAN)
         totals = await asyncio.to_thread(_sum_period, self._stored.history, period, within, team, days)
+        if steps_until and (divided := list_divided_days(totals.parts, period, steps_until) & days.keys()):
+            await self._stored.load_facts(divided)
+            days = {day: parts for day, parts in days.items() if day not in divided}
+            totals = await asyncio.to_thread(_sum_period, self._stored.history, period, within, team, days)
         await self._stored.load_incidents(totals.list_ranked())
         return totals
 
@@ -380,7 +389,7 @@ def _environment(
         oldest_open=list_ranked(OPEN_BY_AGE),
         outages=counts.outages,
         dismissed=counts.dismissed,
-        cleared_outages=counts.cleared_outages,
+        cleared_alerts=counts.cleared_alerts,
         has_run_fix=counts.with_fix > 0,
         measuring_since=totals.measuring_since,
         estimable=counts.estimable,
@@ -417,7 +426,8 @@ def _infrastructure(costs: Sequence[tuple[datetime, Costs]], period: Period) -> 
             parts.append((start, Bounds(monthly.low * months, monthly.high * months)))
     detail = "To see this figure, add infrastructure costs to the file set in IC_COST_FILE."
     if parts:
-        detail = f"The cost of running Incident Commander from {parts[0][0]:%Y-%m-%d} to the end of the period."
+        first = period.localise(parts[0][0])
+        detail = f"The cost of running Incident Commander from {first:%Y-%m-%d} to the end of the period."
     assumed = Provenance(kind="assumed", source="cost file")
     return build_money_figure("infrastructure spend", sum_known_amounts(amount for _, amount in parts), assumed, detail)
 

@@ -1,6 +1,6 @@
 """Adds up the facts of incidents. Totals can be combined, so a long period needs only the stored totals of its days.
 
-To change the meaning of a total, add a migration that sets the documents of `day_totals` to NULL.
+To change the meaning of a total, raise TOTALS_VERSION in `history.py`.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -38,6 +38,7 @@ class IncidentCounts(NamedTuple):
     """The numbers behind the figures that count. A genuine incident is neither a false alarm nor a duplicate.
 
     Attributes:
+        cleared_alerts: The severe incidents that are no outages, because they cleared by themselves.
         scored: The incidents with scored predictions. `predictions` and `averted` count those predictions.
         asked, withheld, with_ai, ai_usd: Of genuine incidents only.
     """
@@ -48,7 +49,7 @@ class IncidentCounts(NamedTuple):
     fixed_alone: int = 0
     with_fix: int = 0
     outages: int = 0
-    cleared_outages: int = 0
+    cleared_alerts: int = 0
     dismissed: int = 0
     estimable: int = 0
     scored: int = 0
@@ -117,7 +118,7 @@ class IncidentTotals:
 
 
 class TimeTotals(NamedTuple):
-    """The totals of the incidents that were opened in the day or the hour that begins at `start`."""
+    """The totals of the incidents that were opened in one day or hour, at `start` or later."""
 
     start: datetime
     real: IncidentTotals
@@ -180,7 +181,7 @@ def _count(
         fixed_alone=sum(facts.resolved and not facts.by_people for facts in incidents),
         with_fix=sum(facts.resolved or facts.is_demo or facts.response.has_run_fix for facts in incidents),
         outages=len(outages),
-        cleared_outages=sum(facts.has_cleared_by_itself for facts in outages),
+        cleared_alerts=sum(facts.is_severe for facts in incidents) - len(outages),
         estimable=sum(facts.default_prices and facts.cost("estimated") is not None for facts in incidents),
         scored=len(scored),
         predictions=sum(scored),

@@ -1,7 +1,6 @@
 """Ranks alert rules by how often they paged somebody. An incident counts for its leading alert only."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
 from incident_commander.core.texts.messages import format_shortened_list
 
@@ -27,6 +26,8 @@ AT_NIGHT = InsightColumn("at-night", "Opened at night")
 CLEARED = InsightColumn("cleared", "Cleared by itself")
 UNPAGED = "unpaged"
 """The key of the total of urgent incidents for which no page was delivered."""
+ALL_PAGES, ALL_NIGHT_PAGES = "all-pages", "all-night-pages"
+"""The keys of the totals of pages. They include those of declared incidents, which have no alert."""
 _MAX_NAMED_SERVICES = 3
 
 
@@ -43,31 +44,27 @@ def compute_alerts_table(groups: Sequence[ResponseGroup], staff: Staff) -> Insig
         columns.append(AT_NIGHT)
     if has_pages:
         columns += PAGES, NIGHT_PAGES
-    rows = []
-    for name, own in split_groups(groups, _name_rule).items():
-        row = _build_row(name, own)
-        rows.append(replace(row, tallies={**row.tallies, **_count_nights(own, staff, AT_NIGHT in columns)}))
+    rows = [_build_row(name, own, staff, AT_NIGHT in columns) for name, own in split_groups(groups, _name_rule).items()]
     rows.sort(key=_rank_by_noise)
-    return InsightTable("Alert", [*columns, CLEARED], rows, "Services", "Suggested change", {UNPAGED: unpaged})
-
-
-def find_noisiest_alert(groups: Sequence[ResponseGroup]) -> TallyRow | None:
-    """Return the first row of the table, without its figures about nights."""
-    rows = (_build_row(name, own) for name, own in split_groups(groups, _name_rule).items())
-    return min(rows, key=_rank_by_noise, default=None)
+    declared = _build_row("", [group for group in groups if not _name_rule(group)], staff, counts_openings=False)
+    totals = {UNPAGED: unpaged}
+    for key, column in (ALL_PAGES, PAGES), (ALL_NIGHT_PAGES, NIGHT_PAGES):
+        totals[key] = IncidentTally(sum(row.tallies[column.key].value or 0 for row in (*rows, declared)))
+    return InsightTable("Alert", [*columns, CLEARED], rows, "Services", "Suggested change", totals)
 
 
 def _name_rule(group: ResponseGroup) -> tuple[str, ...]:
     return () if group.profile.rule is None else (group.profile.rule,)
 
 
-def _build_row(name: str, groups: Sequence[ResponseGroup]) -> TallyRow:
+def _build_row(name: str, groups: Sequence[ResponseGroup], staff: Staff, counts_openings: bool) -> TallyRow:
     services = dict.fromkeys(group.audience.services[0] for group in groups if group.audience.services)
     pages = sum_group_parts(groups, count_pages)
     tallies = {
         INCIDENTS.key: count_incidents(groups),
         PAGES.key: pages,
         CLEARED.key: count_incidents(group for group in groups if group.profile.has_cleared_by_itself),
+        **_count_nights(groups, staff, counts_openings),
     }
     remark, basis = suggest_rule_change(groups, pages) or ("", None)
     return TallyRow(name, name, format_shortened_list(list(services), _MAX_NAMED_SERVICES), tallies, remark, basis)
@@ -88,7 +85,8 @@ def _count_night_pages(groups: Sequence[ResponseGroup], staff: Staff) -> Iterato
             (place, occurrence, staff.find_person(recipient))
             for place, (occurrence, recipient) in enumerate(group.profile.pages)
         ]
-        personal = [(place, occurrence, person) for place, occurrence, person in pages if person] or pages
+        with_person = {occurrence for _, occurrence, person in pages if person}
+        personal = [(place, number, person) for place, number, person in pages if person or number not in with_person]
         for incident in group.members if pages else ():
             nights = {number for place, number, person in personal if staff.is_night(incident.paged_at[place], person)}
             yield incident, len(nights)

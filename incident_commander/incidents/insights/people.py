@@ -1,16 +1,17 @@
 """Computes the load on each person, and the time to acknowledge by person, by service and by hour."""
 
 from bisect import bisect_left
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, tzinfo
 from operator import attrgetter
 
 from incident_commander.core.times import TO_ACKNOWLEDGE, measure_seconds_between
 from incident_commander.core.utilities.grouping import group_by
+from incident_commander.oncall.duty.shift_record import RecordedShift, merge_shifts
 
 from ..impact.groups import GroupMember, ResponseProfile
 from ..impact.selection import TeamScope, Within
-from .staff import Shifts, Staff
+from .staff import Staff
 from .tallies import (
     INCIDENTS,
     NIGHT_PAGES,
@@ -35,12 +36,12 @@ _OPENED_AT = attrgetter("at")
 
 
 def compute_people_table(
-    groups: Sequence[ResponseGroup], staff: Staff, start: datetime, end: datetime, team: TeamScope | None
+    groups: Sequence[ResponseGroup], staff: Staff, shifts: Mapping[str, Sequence[RecordedShift]], team: TeamScope | None
 ) -> InsightTable:
     """Return the people who were on call, were paged or responded, with the most disturbed person first.
 
     Args:
-        start, end: The part of the period that has passed.
+        shifts: Each person's shifts in the part of the period that has passed.
         team: With a team of people, only they are listed. With a team of services, only those who were involved are.
     """
 
@@ -48,7 +49,7 @@ def compute_people_table(
         names = {group.profile.responder, *(recipient for _, recipient in group.profile.pages)}
         return set(map(staff.find_person, names)) - {""}
 
-    involved, shifts = split_groups(groups, list_involved), staff.compute_shifts(start, end)
+    involved = split_groups(groups, list_involved)
     people = involved.keys() | shifts.keys()
     if team is not None:
         people = {name for name in people if name.lower() in team.people} if team.people else set(involved)
@@ -129,14 +130,20 @@ def _measure_wait(incident: GroupMember, paged_at: Sequence[datetime]) -> float 
     return measure_seconds_between(earlier[-1], acknowledged_at) if earlier else seconds
 
 
-def _measure_shifts(shifts: Shifts | None, by_time: Sequence[GroupMember]) -> IncidentTally:
+def _measure_shifts(shifts: Sequence[RecordedShift] | None, by_time: Sequence[GroupMember]) -> IncidentTally:
     """Return the hours of a person's shifts, with the incidents that were opened during them."""
     if shifts is None:
         return IncidentTally(None)
-    during: list[GroupMember] = []
-    for start, end in shifts:
-        during += by_time[bisect_left(by_time, start, key=_OPENED_AT) : bisect_left(by_time, end, key=_OPENED_AT)]
-    return IncidentTally(round(sum((end - start).total_seconds() for start, end in shifts) / 3600, 1), during)
+    merged, during = merge_shifts(shifts), list[GroupMember]()
+    for shift in merged:
+        first = bisect_left(by_time, shift.start, key=_OPENED_AT)
+        during += by_time[first : bisect_left(by_time, shift.end, key=_OPENED_AT)]
+    estimated = merge_shifts(shift for shift in shifts if shift.is_estimated)
+    return IncidentTally(_sum_hours(merged), during, estimated=_sum_hours(estimated))
+
+
+def _sum_hours(shifts: Iterable[RecordedShift]) -> float:
+    return round(sum((shift.end - shift.start).total_seconds() for shift in shifts) / 3600, 1)
 
 
 def _rank_by_load(row: TallyRow) -> tuple[float, float, float, str]:

@@ -6,18 +6,20 @@ from datetime import UTC, datetime, timedelta, tzinfo
 from functools import partial
 from typing import Literal, NamedTuple
 
+from incident_commander.core.store import Database
+from incident_commander.oncall.duty.shift_record import ShiftRecord, load_known_recipients, load_shift_record
 from incident_commander.oncall.routes.routing import Routing
 
 from ..impact.groups import BY_FOLLOW_UPS, BY_RESPONSE
 from ..impact.periods import ALL, Period, parse_reporting_period
 from ..impact.results import LedgerResults
 from ..impact.selection import TeamScope, Within
-from .alerts import compute_alerts_table, find_noisiest_alert
+from .alerts import compute_alerts_table
 from .causes import compute_causes_table
 from .follow_ups import FollowUpGroup, compute_done_table, compute_follow_ups_table
 from .people import compute_hours_table, compute_people_table, compute_services_table
 from .staff import Staff
-from .tallies import InsightTable, ResponseGroup, TallyRow, sum_sizes
+from .tallies import InsightTable, ResponseGroup, sum_sizes
 
 TableName = Literal["alerts", "people", "services", "hours", "causes", "follow-ups", "done-follow-ups"]
 
@@ -63,9 +65,11 @@ class TeamInsights(NamedTuple):
 
     incidents: int
     tables: Mapping[TableName, InsightTable]
+    staff: Staff
 
 
 async def load_insights(
+    database: Database,
     results: LedgerResults,
     routing: Routing,
     period: Period,
@@ -78,8 +82,13 @@ async def load_insights(
     The tables of follow-ups do not depend on the period.
     """
     until = min(period.end, now.replace(second=0, microsecond=0) + timedelta(minutes=1))
-    compute = partial(_compute_tables, Staff(routing, reader.zone), period.start, until, reader, team)
-    version = "insights", reader, until, routing.directory, routing.on_call and routing.on_call.revision
+    async with database.read() as unit:
+        recipients = await load_known_recipients(unit)
+        record = await load_shift_record(unit, period.start) if reader.is_signed_in else ShiftRecord()
+    staff = Staff(routing, recipients, reader.zone)
+    compute = partial(_compute_tables, staff, record, period.start, until, reader, team)
+    routes = routing.file and routing.directory, routing.on_call and routing.on_call.revision
+    version = "insights", reader, until, routes, hash((record.plan, recipients.model_dump_json()))
     within, hour = reader.limit_services(team), now.replace(minute=0, second=0, microsecond=0)
     insights = await results.summarise(version, BY_RESPONSE, compute, period, within=within, team=team)
     follow_ups = await results.summarise(
@@ -93,13 +102,9 @@ async def load_insights(
     return insights._replace(tables={**insights.tables, **follow_ups})
 
 
-async def load_noisiest_alert(results: LedgerResults, period: Period) -> TallyRow | None:
-    """Return the first row of the table of alerts. It depends neither on the reader nor on the present routes."""
-    return await results.summarise("noisiest alert", BY_RESPONSE, find_noisiest_alert, period)
-
-
 def _compute_tables(
     staff: Staff,
+    record: ShiftRecord,
     start: datetime | None,
     until: datetime,
     reader: InsightsReader,
@@ -115,11 +120,12 @@ def _compute_tables(
     if reader.is_signed_in:
         within = reader.people_within
         own = [group for group in groups if group.audience.is_selected(within)]
-        start = start or min((group.since for group in own), default=until)
+        # All time begins with the first incident or the first recorded shift, so it has no estimates from before that.
+        start = start or min([record.find_start() or until, *(group.since for group in own)])
         # A role for some services is like a team that owns them.
         scope = team if within is None else team or TeamScope(services=frozenset(within))
-        tables["people"] = compute_people_table(own, staff, start, until, scope)
-    return TeamInsights(sum_sizes(groups), tables)
+        tables["people"] = compute_people_table(own, staff, staff.list_shifts(record, start, until), scope)
+    return TeamInsights(sum_sizes(groups), tables, staff)
 
 
 def _compute_follow_ups(

@@ -23,11 +23,13 @@ class IncidentTally(NamedTuple):
         counted: Whole groups, or single incidents if the figure depends on their times.
         parts: For each of those, what one incident contributes, such as its pages. It is empty if the incidents are
             only counted.
+        estimated: The part of the value that is an estimate.
     """
 
     value: float | None
     counted: Sequence[IncidentGroup[Any] | GroupMember] = ()
     parts: Sequence[float] = ()
+    estimated: float = 0
 
     def list_incidents(self) -> list[tuple[GroupMember, float | None]]:
         """Return each incident with its part, oldest first."""

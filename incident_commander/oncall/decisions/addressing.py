@@ -1,6 +1,6 @@
 """Combines an incident's due pages and its update into messages, so that each channel gets one message at a time."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
@@ -117,6 +117,7 @@ def build_envelopes(
         if due.channel not in of_channel:
             of_channel[due.channel] = pages.setdefault((due.page.route, due.change), _envelope_of(due, paging, update))
         of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
+    _reset_rounds_of_first_pages(pages.values(), before)
     envelopes = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
     if assignment is not None and update.known is not None:
         channels = _list_assignee_channels(assignment, update.known.severity, routing)
@@ -134,6 +135,13 @@ def build_envelopes(
         urgent = is_urgent(update.change, update.known) and not (just_paged and update.change == "needs_person")
         envelopes.append(Envelope(update.change, update.known.severity, urgent, {name: [] for name in others}))
     return envelopes
+
+
+def _reset_rounds_of_first_pages(pages: Iterable[Envelope], before: NotifiedState | None) -> None:
+    """Most late rounds are left out of the ledger, but the first page to a channel, as after a shift change, is not."""
+    for envelope in pages:
+        if before is not None and not envelope.channels.keys() <= set(before.channels):
+            envelope.round = 0
 
 
 def _list_assignee_channels(assignment: Assignment, severity: Severity, routing: Routing) -> Sequence[str]:

@@ -6,7 +6,7 @@ from datetime import datetime
 
 from incident_commander.core.alert import URGENT, Severity
 from incident_commander.core.event import INSTALLATION, NewEvent, Update
-from incident_commander.core.oncall.notification import Delivery, Notification
+from incident_commander.core.oncall.notification import NOTICE_MARK, PAGE_MARK, Delivery, Notification
 from incident_commander.core.store import Unit
 
 EVERY_ROUND_UNTIL = 6
@@ -29,9 +29,10 @@ def record_published_update(
         delivered_to=notification.taken,
         failures=failures,
     )
+    is_page = notification.urgent and not (notification.ending or notification.acknowledging)
     unit.ledger.queue(
         NewEvent(
-            key=f"{notification.incident_id}/update.published/{secrets.token_hex(8)}",
+            key=f"{notification.incident_id}{PAGE_MARK if is_page else NOTICE_MARK}{secrets.token_hex(8)}",
             incident_id=notification.incident_id,
             kind="update.published",
             actor="communication",

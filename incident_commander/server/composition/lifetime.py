@@ -19,6 +19,7 @@ from incident_commander.incidents.summaries.storage import expire_summaries
 from incident_commander.incidents.workers import Workers
 from incident_commander.oncall.duty import notices
 from incident_commander.oncall.duty.overrides import LOAD_SECONDS
+from incident_commander.oncall.duty.shift_record import ShiftRecorder
 from incident_commander.oncall.heartbeat import LeaderHeartbeat
 from incident_commander.oncall.trial_mode import switch
 from incident_commander.telemetry.log_parsing.helpers import use_log_processes
@@ -150,6 +151,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         create_periodic_job(NOTE_POSTMORTEMS_SECONDS, partial(note_missing_postmortems, commander.database)),
         commander.notifications.run,
         every(notices.LOOK_SECONDS, commander.operations.absences.look),
+        every(notices.LOOK_SECONDS, ShiftRecorder(commander.database, commander.notifications.routing).record),
         every(switch.LOOK_SECONDS, commander.operations.trial_mode.send_notices),
         every(notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)),
         every(

@@ -7,13 +7,15 @@ from typing import Annotated
 from fastapi import APIRouter, Query
 from prometheus_client.core import GaugeMetricFamily
 
+from incident_commander.core.texts.reader_zone import parse_time_zone
 from incident_commander.incidents.impact.periods import ALL, EXAMPLES, BadPeriod, Period, parse_reporting_period
 from incident_commander.incidents.impact.results import Results
 
 from .problems import Problem, Refused
 from .services import ApiServices
 
-WindowQuery = Annotated[str, Query(max_length=100, description=f"The period, in UTC: {EXAMPLES}.")]
+WindowQuery = Annotated[str, Query(max_length=100, description=f"The period: {EXAMPLES}.")]
+ZoneQuery = Annotated[str, Query(max_length=100, description="The time zone of days and hours, such as Europe/Berlin.")]
 _UNITS = {"seconds": "_seconds", "ratio": "_ratio", "USD": "_usd", "count": ""}
 
 
@@ -22,18 +24,20 @@ def build_results_router(services: ApiServices) -> APIRouter:
     router = APIRouter(tags=["results"], responses={422: {"model": Problem}, 503: {"model": Problem}})
 
     @router.get("/api/results", summary="MTTD, MTTA, MTTR, MTBF, alert noise, costs and error budgets of a period")
-    async def results(window: WindowQuery = ALL) -> Results:
-        return await services.operations.results.of(parse_requested_period(window), amounts="all")
+    async def results(window: WindowQuery = ALL, zone: ZoneQuery = "UTC") -> Results:
+        return await services.operations.results.of(parse_requested_period(window, zone), amounts="all")
 
     return router
 
 
-def parse_requested_period(window: str) -> Period:
-    """Parse the period of a request. An invalid period results in a 422 response."""
+def parse_requested_period(window: str, zone: str = "UTC") -> Period:
+    """Parse the period of a request. An invalid period or time zone results in a 422 response."""
     try:
-        return parse_reporting_period(window, datetime.now(UTC))
+        return parse_reporting_period(window, datetime.now(UTC), parse_time_zone(zone))
     except BadPeriod as error:
         raise Refused(422, "window", window, "this is not a period", f"write one such as {EXAMPLES}") from error
+    except ValueError as error:
+        raise Refused(422, "zone", zone, "this is not a time zone", "write one such as Europe/Berlin") from error
 
 
 def build_result_gauges(by_window: Mapping[str, Results]) -> Iterable[GaugeMetricFamily]:

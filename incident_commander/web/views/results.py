@@ -19,11 +19,13 @@ MEASURING = "Being measured"
 COUNTING = "Earlier incidents are still being counted"
 ARCHIVED = "Archived incidents are not included."
 BUDGETS_COUNT = "Error budgets are measured in minutes of total outage. Open incidents are not included."
-_BETTER_IF_HIGHER = frozenset(("mtbf", "efficiency", "prevented", "noise_reduction", "cost_avoided"))
+_BETTER_IF_HIGHER = frozenset(("efficiency", "prevented", "cost_avoided"))
+_ONLY_IN_API = frozenset(("mtbf", "noise_reduction"))
+"""Released figures that say more about the alert rules than about the team, so that no page or report shows them."""
 _NEITHER_BETTER = frozenset(("handled", "came_true", "ai_spend", "infrastructure_spend"))
 _REPEATS = {"mttr_all": ("mttr",), "recovery": ("mttr", "mttr_all"), "time_to_person": ("mtta",)}
 """The durations that often equal others, because they differ only in which incidents or which moments they count."""
-_MEASURED_LATER = frozenset(("recovery", "mttd", "mttr", "mttr_all", "mtbf"))
+_MEASURED_LATER = frozenset(("recovery", "mttd", "mttr", "mttr_all"))
 MAX_MEASUREMENT_TIME = timedelta(minutes=2)
 """How long the durations are held back after an incident ends, while its start and its recovery are measured."""
 
@@ -138,7 +140,7 @@ def build_trend_rows(trend: Trend, *, is_demo: bool = False, at: datetime | None
     before = trend.before and (trend.before.practice if is_demo else trend.before.live)
     measuring = at and now.measuring_since and abs(at - now.measuring_since) < MAX_MEASUREMENT_TIME
     rows = {}
-    for key, figure in now.figures.items():
+    for key, figure in _select_shown_figures(now).items():
         row = TrendRow(**dict(build_figure_row(figure)), key=key, history=tuple(step.values.get(key) for step in steps))
         # A period without any incident may be one from before the installation.
         earlier = before.figures.get(key) if before and before.incidents else None
@@ -156,6 +158,10 @@ def drop_repeated_durations(rows: Mapping[str, TrendRow]) -> dict[str, TrendRow]
         for key, row in rows.items()
         if not (row.known and any(rows[other].text == row.text for other in _REPEATS.get(key, ())))
     }
+
+
+def _select_shown_figures(results: EnvironmentResults) -> dict[str, Figure]:
+    return {key: figure for key, figure in results.figures.items() if key not in _ONLY_IN_API}
 
 
 def _hold_back(row: TrendRow, reason: str) -> TrendRow:

@@ -6,11 +6,10 @@ therefore always match its text.
 
 import re
 from collections.abc import Sequence
-from datetime import UTC
 
 from incident_commander.core.base import Value
 from incident_commander.core.texts import wording as text
-from incident_commander.core.texts.reader_zone import convert_to_reader_zone, get_reader_zone
+from incident_commander.core.texts.reader_zone import convert_to_reader_zone
 from incident_commander.incidents.impact.trends import Step
 
 from .charts import Tick, compute_value_ticks
@@ -60,17 +59,8 @@ def draw_trend_plots(steps: Sequence[Step]) -> tuple[BarPlot, ...]:
     """Return the plots of the number of incidents and of the MTTR. Return no plots if there were no incidents."""
     if not any(step.incidents for step in steps):
         return ()
-    if steps[0].length == "hour":
-        headings, rows = build_trend_table(
-            [step.model_copy(update={"start": convert_to_reader_zone(step.start)}) for step in steps]
-        )
-        return _plots(headings[0], rows)
     headings, rows = build_trend_table(steps)
-    plots = _plots(headings[0], rows)
-    # Days, weeks and months begin at midnight UTC for every reader, so that all readers get the same figures.
-    return (
-        plots if get_reader_zone() is UTC else tuple(each.updated({"title": f"{each.title} (UTC)"}) for each in plots)
-    )
+    return _plots(headings[0], rows)
 
 
 def build_trend_table(steps: Sequence[Step]) -> tuple[list[str], list[list[str]]]:
@@ -78,7 +68,7 @@ def build_trend_table(steps: Sequence[Step]) -> tuple[list[str], list[list[str]]
     length = steps[0].length
     rows = [
         [
-            step.start.strftime(_LABELS.get(length, "%d %b %Y")).lstrip("0"),
+            convert_to_reader_zone(step.start).strftime(_LABELS.get(length, "%d %b %Y")).lstrip("0"),
             str(step.outages),
             str(step.incidents - step.outages),
             "-" if (seconds := step.values["mttr"]) is None else f"{seconds / 60:.2f}",

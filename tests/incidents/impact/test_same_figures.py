@@ -88,6 +88,7 @@ async def test_every_place_has_the_same_figures_for_a_window(served: Served, win
             if f.unit == "USD"
             else format_quantity_range(f.value, f.high, f.unit)
             for key, f in known.items()
+            if key not in ("mtbf", "noise_reduction")  # Only programs get these.
         }
         if name == "live":
             assert texts.pop("mttr_all") == texts["mttr"]  # All incidents are outages, so the page shows it once.

@@ -12,6 +12,8 @@ from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store.chain import Archived
 from incident_commander.core.store.repositories.milestones import Milestones
 from incident_commander.core.texts.reader_zone import use_reader_zone
+from incident_commander.incidents.impact.facts import IncidentFacts
+from incident_commander.incidents.impact.history import FACTS_CHECKPOINT
 from incident_commander.incidents.impact.results import LedgerResults
 from tests.core.store.databases import Home, opened
 from tests.incidents.impact import ledgers
@@ -29,6 +31,8 @@ READERS = (
     (ALL_TIME, UTC, {}),
     (f"{ALL_TIME}&team=shop", ZoneInfo("Asia/Kathmandu"), {}),
     (f"{ALL_TIME}&team=west", ZoneInfo("America/New_York"), {}),  # The clocks change there on 1 November.
+    ("/ops/insights?window=2026-11-02..2026-11-30", ZoneInfo("Australia/Sydney"), {}),
+    ("/ops/insights?window=2026-Q4", ZoneInfo("America/Los_Angeles"), {}),
     (ALL_TIME, UTC, {"within": ("db",), "log_access": ("db",)}),
     ("/ops/insights?window=2026-11-02..2026-11-03&team=west", UTC, {"log_access": ("search", "db")}),
     ("/ops/insights?window=2026-11-01T09:30..2026-11-03T12:00", UTC, {"is_signed_in": False}),
@@ -155,6 +159,23 @@ async def test_a_long_list_is_read_page_by_page_and_a_click_ticks_the_oldest(hom
     assert listed.summary == "10 incidents (page 2 of 3)"
     assert [one.href.split("/")[-1].partition("?")[0] for one in listed.rows] == ids[5:1:-1]
     assert reading.call_args.args[1] == set(ids[2:6])
+
+
+async def test_the_totals_of_an_earlier_version_are_not_used_and_are_added_up_again(home: Home, tmp_path) -> None:
+    async with opened(home) as database:
+        await store(database, *build_varied_days(8))
+        with patch.object(IncidentFacts, "is_outage", IncidentFacts.is_severe):
+            await store_totals(database)
+        expected = await read_from_incidents(database, tmp_path)
+        assert await read_everything(build_worker(database, tmp_path)) != expected
+        async with database.write() as unit:
+            checkpoint = await unit.values.get(FACTS_CHECKPOINT)
+            await unit.values.put_document(FACTS_CHECKPOINT, checkpoint.model_dump_json(exclude={"totals_version"}))
+        results = f"{ALL_TIME}&tab=results"
+        assert await visit(build_worker(database, tmp_path), results) == expected[1]
+        await store_totals(database)
+        with patch.object(Milestones, "read_facts_between", side_effect=AssertionError("a day's facts were read")):
+            assert await visit(build_worker(database, tmp_path), results) == expected[1]
 
 
 async def test_damaged_totals_are_reported_and_the_incidents_are_used(home: Home, tmp_path, caplog) -> None:

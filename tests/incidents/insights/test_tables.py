@@ -132,13 +132,13 @@ async def test_people_have_their_own_nights_and_are_timed_from_their_own_page(mo
         ("Ana", "Europe/Berlin"),
     ]
     assert [[figure.text for figure in row.figures] for row in tables.people.rows] == [
-        ["360", "11", "8", "8", "1 min"],
-        ["360", "17", "6", "3", "3 min"],
+        ["360 (estimated)", "11", "8", "8", "1 min"],
+        ["360 (estimated)", "17", "6", "3", "3 min"],
     ]
     assert read(tables.services)["search"] == {"Incidents": "8", "Acknowledged": "8", "Time to acknowledge": "11 min"}
     assert read(tables.hours)["01:00 to 01:59"]["Time to acknowledge"] == "\u2013"
     hours, _, nights = [(await visit(month, figure.href)).counted for figure in tables.people.rows[0].figures[:3]]
-    assert hours.summary == "11 incidents opened during 360 hours on call"
+    assert hours.summary == "11 incidents opened during 360 hours on call (estimated)"
     assert {row.detail for row in nights.rows} == {"Ben was paged at 02:10 local time (America/Los_Angeles)."}
 
 
@@ -174,12 +174,14 @@ async def test_every_figure_equals_the_list_that_it_opens(month: Served) -> None
 
 async def test_the_results_name_each_duration_once_and_open_their_incidents(month: Served) -> None:
     figures = {row.key: row for row in (await visit(month, f"{NOVEMBER}&tab=results")).figures}
-    assert ("mttr" in figures, "mttr_all" in figures) == (True, False)
+    assert figures.keys().isdisjoint({"mtbf", "noise_reduction"})
     lists = {key: (await visit(month, row.href)).counted.rows for key, row in figures.items() if row.href}
     for key in ("recovery", "mtta", "mttr"):
         assert figures[key].text == format_duration(fmean(count_seconds(one.part) for one in lists[key]))
     assert (figures["efficiency"].text, len(lists["efficiency"]), len(lists["handled"])) == ("15%", 3, 20)
 
+    outages = (await visit(month, "/ops/insights?tab=results&from=2026-11-12&to=2026-11-30")).figures
+    assert [row.key for row in outages if row.key.startswith("mttr")] == ["mttr"]
     disks = (await visit(month, "/ops/insights?tab=results&from=2026-11-01&to=2026-11-11")).figures
     assert [row.key for row in disks if row.text == "9 min"] == ["mttr"]
     assert [(row.known, row.note) for row in disks if row.key == "efficiency"] == [
@@ -253,14 +255,14 @@ async def test_the_report_drops_the_team_and_reversed_dates_are_swapped(month: S
 
 async def test_figures_say_which_incidents_they_leave_out_or_include(served: Served) -> None:
     false_alarm = Happening.open("A", "db", on(2, 1)).at(3).acknowledge("Ana").close("Ana", "false_alarm")
-    cleared = Happening.open("B", "db", on(3, 1)).at(1).acknowledge("Ana").at(9).stop_firing().clear()
+    cleared = Happening.open("B", "db", on(3, 1)).at(1).acknowledge("Ana").at(40).stop_firing().clear()
     await store(served.database, false_alarm, cleared)
     figures = (await served.client.get("/api/results?window=2026-11")).json()["live"]["figures"]
     for key in ("mtta", "mttr"):
         assert figures[key]["detail"].endswith("(1 incident of any severity). 1 false alarm or duplicate is left out.")
     assert figures["mttr_all"]["detail"].endswith("This includes 1 that cleared without a fix.")
     report = (await served.client.get("/api/reports/executive?window=2026-11")).text
-    assert "**2 incidents, including 1 outage**. Of the outages, 1 cleared without a fix." in report
+    assert "**2 incidents, including 1 outage**." in report
     assert "MTTR counts 1 ended incident of any severity. 1 false alarm or duplicate is left out." in report
 
 
@@ -285,7 +287,7 @@ async def test_a_spreadsheet_has_all_rows_as_text_and_people_only_after_a_sign_i
     refused = [await month.client.get(CSV + query) for query in ("people", "alerts&team=west", "nothing")]
     assert [answer.status_code for answer in refused] == [401, 422, 422]
     people = (await month.client.get(f"{CSV}people", headers=ACTING)).text
-    assert '"Ana","Europe/Berlin",360.0,17,6,3,180.0' in people
+    assert '"Ana","Europe/Berlin",360.0,17,6,3,180.0,360.0' in people
 
 
 async def test_a_follow_up_is_closed_by_ticking_it_in_its_postmortems(month: Served, monkeypatch) -> None:

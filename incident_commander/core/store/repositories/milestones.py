@@ -7,7 +7,7 @@ import asyncio
 import logging
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Literal, NamedTuple
+from typing import Literal, NamedTuple, get_args
 
 from pydantic_core import from_json
 from sqlalchemy import ColumnElement, Select, bindparam, case, delete, func, literal, select, union_all, update
@@ -15,6 +15,7 @@ from sqlalchemy import ColumnElement, Select, bindparam, case, delete, func, lit
 from incident_commander.core.alert import Severity
 from incident_commander.core.base import IncidentId, JsonObject, find_day_start
 from incident_commander.core.event import EventKind
+from incident_commander.core.oncall.notification import PAGE_MARK
 from incident_commander.core.utilities.time_slices import PAUSE_SECONDS
 
 from ..dialect import insert_rows_in_bulk
@@ -87,7 +88,7 @@ _IS_MODEL_CALL = _EVENT.payload.contains('"kind":"call"')
 
 Text cannot cause a false match, because quotation marks are escaped in JSON strings.
 """
-_IS_FOR_ON_CALL = _EVENT.payload.contains('"audience":"on_call"')
+_MAY_BE_PAGE = _EVENT.key.contains(PAGE_MARK) | _EVENT.payload.contains('"audience":"on_call"')
 _BETWEEN = union_all(
     _of_kinds(
         "incident.opened", "incident.status_changed", "incident.edited", "approval.answered", "impact.compared",
@@ -95,7 +96,7 @@ _BETWEEN = union_all(
         "alert.acknowledged", "incident.taken", "order.accepted", "action.received",
     ),
     _of_kinds("postmortem.edited", "action_item.created", "action_item.set", "diagnosis.made", payload=False),
-    _of_kinds("update.published", where=(_EVENT.clock == "wall") & _IS_FOR_ON_CALL),
+    _of_kinds("update.published", where=(_EVENT.clock == "wall") & _MAY_BE_PAGE),
     _of_kinds("alert.resolved", "alert.expired", where=_EVENT.actor == "ingest"),
     _of_kinds("alert.resolved", "alert.expired", payload=False, where=_EVENT.actor != "ingest"),
     _of_kinds("postmortem.written", "page.withheld", payload=False),
@@ -182,6 +183,10 @@ class Milestones(Repository):
                 return documents
             start = rows[-1].day + timedelta(days=1)
             await asyncio.sleep(PAUSE_SECONDS)  # SQLite is read in the event loop
+
+    async def outdate_all_days(self) -> None:
+        """Mark the totals of all days as outdated."""
+        await self._session.execute(update(_DAYS).values(dict.fromkeys(get_args(DayColumn))))
 
     async def find_outdated_day(self, before: datetime) -> datetime | None:
         """Return the newest day that began before a time, and whose totals are outdated."""

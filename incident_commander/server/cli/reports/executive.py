@@ -7,7 +7,8 @@ import typer
 
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.core.terminal.exits import exit_on_error
-from incident_commander.incidents.impact.periods import BadPeriod, parse_reporting_period
+from incident_commander.core.texts.reader_zone import parse_time_zone
+from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
 from incident_commander.web.views.reports.executive import load_executive_report
 
@@ -24,10 +25,12 @@ def executive(
     estimate: Annotated[
         bool, typer.Option("--estimate", help="Include costs that are estimated from industry default prices.")
     ] = False,
+    zone: Annotated[str, typer.Option(help="The time zone of days and times, such as Europe/Berlin.")] = "UTC",
 ) -> None:
     """Write the executive report of a week, a month or a quarter."""
-    with exit_on_error(BadPeriod, NotPossible):
-        chosen = parse_reporting_period(period, datetime.now(UTC))
+    with exit_on_error(ValueError):
+        chosen = parse_reporting_period(period, datetime.now(UTC), parse_time_zone(zone))
+    with exit_on_error(NotPossible):
         report = run_on_database(
             "no report was written",
             lambda database: load_executive_report(

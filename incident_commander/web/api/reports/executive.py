@@ -11,7 +11,7 @@ from incident_commander.web.views.reports.executive import ExecutiveReport, edit
 from ..alerts.body import build_model_body_schema, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
-from ..results import WindowQuery, parse_requested_period
+from ..results import WindowQuery, ZoneQuery, parse_requested_period
 from ..services import ApiServices
 from .downloads import FILES, FileFormat, build_download_response
 
@@ -24,11 +24,11 @@ def build_executive_router(services: ApiServices) -> APIRouter:
     """Create the routes `GET` and `POST /api/reports/executive`, and its `/versions`."""
     router = APIRouter(tags=["results"], responses={status: {"model": Problem} for status in (409, 422, 503)})
 
-    async def report(window: str, version: int | None = None, estimate: bool = False) -> ExecutiveReport:
+    async def report(window: str, zone: str, version: int | None = None, estimate: bool = False) -> ExecutiveReport:
         results = services.operations.results
         try:
             return await load_executive_report(
-                services.database, results, parse_requested_period(window), version, estimate=estimate
+                services.database, results, parse_requested_period(window, zone), version, estimate=estimate
             )
         except NotPossible as error:
             raise Refused(404, "version", version, str(error), f"GET {_PATH}/versions lists them") from error
@@ -44,13 +44,14 @@ def build_executive_router(services: ApiServices) -> APIRouter:
         version: _VersionQuery = None,
         format: FileFormat = "md",
         estimate: _EstimateQuery = False,
+        zone: ZoneQuery = "UTC",
     ) -> Response:
-        found = await report(window, version, estimate)
+        found = await report(window, zone, version, estimate)
         return await build_download_response(found.markdown, f"executive-report-{found.period.name}", format)
 
     @router.get(f"{_PATH}/versions", summary="The newest version of the executive report, and all its edits")
-    async def executive_versions(window: WindowQuery = "month") -> ExecutiveReport:
-        return await report(window)
+    async def executive_versions(window: WindowQuery = "month", zone: ZoneQuery = "UTC") -> ExecutiveReport:
+        return await report(window, zone)
 
     @router.post(
         _PATH,
@@ -58,12 +59,14 @@ def build_executive_router(services: ApiServices) -> APIRouter:
         summary="Save an edited version of the executive report; earlier versions remain",
         openapi_extra=build_model_body_schema(PostmortemAsked),
     )
-    async def edit_executive(request: Request, operator: Acting, window: WindowQuery = "month") -> ExecutiveReport:
-        chosen, asked = parse_requested_period(window), await read_as(PostmortemAsked, request)
+    async def edit_executive(
+        request: Request, operator: Acting, window: WindowQuery = "month", zone: ZoneQuery = "UTC"
+    ) -> ExecutiveReport:
+        chosen, asked = parse_requested_period(window, zone), await read_as(PostmortemAsked, request)
         try:
             await edit_executive_report(services.database, chosen, operator.name, asked)
         except NotPossible as error:
             raise Refused(409, "revision", asked.revision, str(error), f"GET {_PATH}/versions has the edits") from error
-        return await report(chosen.name)
+        return await report(chosen.name, zone)
 
     return router

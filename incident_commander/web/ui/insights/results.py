@@ -31,7 +31,7 @@ from ..components.panels import (
     render_table,
 )
 from ..hosting.links import render_server_link
-from ..operator import TOAST, Form, OperatorState, handle_form
+from ..operator import TOAST, Form, OperatorState, get_viewer_zone, handle_form
 from ..ops.state import LiveState
 from .model_record import render_model_record
 
@@ -45,7 +45,7 @@ class ReportState(OperatorState):
     async def save(self, operations: Operations, by: str, form: Form) -> str:
         """Save a new version of the executive report for the period that is given in the form."""
         asked = PostmortemAsked.model_validate({name: form.get(name) for name in ("markdown", "revision")})
-        period = parse_reporting_period(str(form.get("window")), datetime.now(UTC))
+        period = parse_reporting_period(str(form.get("window")), datetime.now(UTC), get_viewer_zone(self))
         await edit_executive_report(operations.database, period, by, asked)
         return "The report is saved as a new version."
 

@@ -15,7 +15,7 @@ from incident_commander.incidents.insights.tallies import IncidentTally
 
 from ..local_times import Verbatim
 from ..pages.address import PageAddress, build_incident_href
-from .tables import format_tally_value
+from .tables import format_tally_value, label_estimate
 
 MAX_INCIDENTS_PER_PAGE = 50
 
@@ -125,6 +125,6 @@ def _build_row(figure: ListedFigure, facts: IncidentFacts, part: float | None) -
 def _summarise(figure: ListedFigure, count: int) -> str:
     incidents, value = format_count(count, "incident"), round(figure.tally.value or 0)
     if figure.unit == "hours":
-        return f"{incidents} opened during {format_count(value, 'hour')} on call"
+        return label_estimate(f"{incidents} opened during {format_count(value, 'hour')} on call", figure.tally, "hours")
     has_pages = figure.tally.parts and figure.unit == "page"
     return f"{format_count(value, 'page')} in {incidents}" if has_pages else incidents

@@ -8,7 +8,7 @@ from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.incidents.impact.periods import ALL, BadPeriod, Period, parse_reporting_period
 from incident_commander.incidents.impact.selection import TeamScope
-from incident_commander.incidents.insights.staff import Staff, find_team, list_team_names
+from incident_commander.incidents.insights.staff import list_team_names, load_team
 from incident_commander.incidents.insights.tables import InsightsReader, load_insights
 
 from ..operations import Operations
@@ -38,7 +38,8 @@ async def load_insights_page(operations: Operations, address: PageAddress) -> Op
     page = OpsView(tab=address.tab, counted=CountedIncidentsView())
     choices = _build_choices(operations, address, written)
     try:
-        period, team = parse_reporting_period(written, now), _find_team(operations, address, now)
+        period = parse_reporting_period(written, now, get_reader_zone())
+        team = await _load_team(operations, address, period, now)
         choices = _describe_period(choices, period)
         if (share := await operations.results.measure_progress()) < 1:
             progress = f"Earlier incidents are still being counted: {int(100 * share)}% of the history is done."
@@ -58,22 +59,25 @@ async def _load_overview(
     operations: Operations, address: PageAddress, period: Period, team: TeamScope | None, reader: InsightsReader
 ) -> OpsView:
     routing = operations.notifications.routing
-    insights = await load_insights(operations.results, routing, period, datetime.now(UTC), reader, team)
+    insights = await load_insights(
+        operations.database, operations.results, routing, period, datetime.now(UTC), reader, team
+    )
     if not address.get("figure"):
         return OpsView(insight_tables=build_tables_view(insights, routing, address, period.name, reader))
     place = FigurePlace(*address.get("figure").split("."))
     if place.table == "people" and not reader.is_signed_in:
         return OpsView(counted=build_sign_in_request(address))
-    if (figure := find_figure(insights, place, reader, Staff(routing, reader.zone))) is None:
+    if (figure := find_figure(insights, place, reader)) is None:
         return OpsView(counted=build_missing_figure(address))
     return OpsView(counted=await load_counted_incidents(operations.results, figure, address))
 
 
-def _find_team(operations: Operations, address: PageAddress, now: datetime) -> TeamScope | None:
+async def _load_team(operations: Operations, address: PageAddress, period: Period, now: datetime) -> TeamScope | None:
     if not (name := address.get("team")):
         return None
     # A team of the routes selects incidents by who was paged, which is a figure about people.
-    team = find_team(name, operations.teams, operations.notifications.routing if address.is_signed_in else None, now)
+    routing = operations.notifications.routing if address.is_signed_in else None
+    team = await load_team(operations.database, name, operations.teams, routing, period, now)
     if team is None:
         raise NotPossible(f"there is no team {name!r}" + ("" if address.is_signed_in else ", or it needs a sign-in"))
     return team
@@ -107,7 +111,7 @@ def _describe_period(choices: PeriodView, period: Period) -> PeriodView:
         {
             "name": period.name,
             "text": text.format_as_label(period.text),
-            "first_day": f"{period.start:%Y-%m-%d}" if period.start else "",
-            "last_day": f"{period.end - timedelta(seconds=1):%Y-%m-%d}",
+            "first_day": f"{period.localise(period.start):%Y-%m-%d}" if period.start else "",
+            "last_day": f"{period.localise(period.end) - timedelta(seconds=1):%Y-%m-%d}",
         }
     )

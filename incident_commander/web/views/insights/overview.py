@@ -11,6 +11,7 @@ from incident_commander.incidents.impact.facts import IncidentFacts
 from incident_commander.incidents.impact.groups import get_cause
 from incident_commander.incidents.insights.alerts import UNPAGED
 from incident_commander.incidents.insights.causes import get_cause_title
+from incident_commander.incidents.insights.people import ON_CALL
 from incident_commander.incidents.insights.staff import NIGHT, Staff
 from incident_commander.incidents.insights.tables import InsightsReader, TableName, TeamInsights
 from incident_commander.incidents.insights.tallies import NIGHT_PAGES, InsightTable
@@ -22,6 +23,10 @@ from .listing import ListedFigure, name_other_services
 from .tables import BASIS, FigureLink, FigurePlace, InsightTableView, build_table_view, hash_row_key
 
 _MAX_NAMED_TIMES = 3
+_ESTIMATED_HOURS = (
+    "Estimated hours were not recorded, for example because they are from before an upgrade. They were computed from "
+    "the schedules later."
+)
 
 
 class InsightTablesView(Value):
@@ -55,7 +60,7 @@ def build_tables_view(
     """Return the tables for the page. `window` is the absolute name of the period."""
     views = {name: build_table_view(name, table, address, window) for name, table in insights.tables.items()}
     unpaged = int(insights.tables["alerts"].totals[UNPAGED].value or 0)
-    has_calendars = routing.file is not None and any(known.is_external for known in routing.file.schedules.values())
+    people = insights.tables["people"].rows if "people" in views else ()
     return InsightTablesView(
         has_incidents=insights.incidents > 0,
         has_people="people" in views,
@@ -71,8 +76,7 @@ def build_tables_view(
         ),
         people_note=join_sentences(
             "This table counts only the services of your role." if reader.people_within != reader.within else "",
-            "Hours follow the present schedules.",
-            "They leave out past shifts from calendars." if has_calendars else "",
+            _ESTIMATED_HOURS if any(row.tallies[ON_CALL.key].estimated for row in people) else "",
             "The time to acknowledge is the median, measured from the person's own page.",
         ),
         alerts=views["alerts"],
@@ -85,16 +89,14 @@ def build_tables_view(
     )
 
 
-def find_figure(
-    insights: TeamInsights, place: FigurePlace, reader: InsightsReader, staff: Staff
-) -> ListedFigure | None:
+def find_figure(insights: TeamInsights, place: FigurePlace, reader: InsightsReader) -> ListedFigure | None:
     """Return a figure in one of the tables, or None if the reader's tables do not have it."""
     table = insights.tables.get(cast(TableName, place.table))
     if table is None:
         return None
-    if place.column in table.totals:
+    if place.column == UNPAGED and UNPAGED in table.totals:
         return ListedFigure("Urgent incidents that paged nobody", table.totals[place.column], "")
-    return _find_row_figure(table, place, reader, staff)
+    return _find_row_figure(table, place, reader, insights.staff)
 
 
 def _find_row_figure(

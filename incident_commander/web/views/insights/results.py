@@ -131,7 +131,7 @@ async def _report(operations: Operations, address: PageAddress, period: Period) 
         html=above,
         plots=plots,
         html_below=below,
-        query=query(report.version),
+        query=f"{query(report.version)}&{format_query({'zone': period.zone})}",
         revision=len(report.edits),
         is_edited=report.version > 0 and bool(report.edits[report.version - 1].markdown),
         versions=tuple(

@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Iterator
+from datetime import tzinfo
 from typing import NamedTuple
 from urllib.parse import urlencode
 
@@ -9,7 +10,7 @@ from incident_commander.core.access import Operator
 from incident_commander.core.base import Value
 from incident_commander.core.spreadsheet import write_sheet
 from incident_commander.core.spreadsheet.writing import Cell
-from incident_commander.core.texts.reader_zone import find_time_zone, get_reader_zone
+from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.core.texts.wording import format_count, format_duration
 from incident_commander.incidents.insights.tables import InsightsReader, TableName
 from incident_commander.incidents.insights.tallies import (
@@ -27,6 +28,7 @@ MAX_FIRST_ROWS, MAX_ROWS = 8, 200
 BASIS = "basis"
 """The name in an address for the incidents that a row's remark is about."""
 CSV_PATH = "/api/reports/insights"
+_MIN_ROUNDED_HOURS = 10
 _CSV_UNITS = {"seconds": " (median seconds)", "days": " (days)"}
 
 
@@ -90,7 +92,17 @@ def format_tally_value(value: float | None, unit: str) -> str:
         return "\u2013"
     if unit == "days":
         return format_count(int(value), "day") if value else "Under 1 day"
+    if unit == "hours" and value < _MIN_ROUNDED_HOURS:
+        return f"{value:g}"
     return format_duration(round(value)) if unit == "seconds" else f"{value:,.0f}"
+
+
+def label_estimate(text: str, tally: IncidentTally, unit: str) -> str:
+    """Add to the text of a figure how much of it is an estimate, if any of it is."""
+    if not tally.estimated:
+        return text
+    part = format_tally_value(tally.estimated, unit)
+    return f"{text} (estimated)" if part == format_tally_value(tally.value, unit) else f"{text} ({part} estimated)"
 
 
 def build_table_view(name: TableName, table: InsightTable, address: PageAddress, window: str) -> InsightTableView:
@@ -109,23 +121,29 @@ def build_table_view(name: TableName, table: InsightTable, address: PageAddress,
     )
 
 
-def build_sheet_reader(who: Operator, zone: str) -> InsightsReader:
-    """Return the reader for whom a CSV file is written. An unknown time zone means UTC."""
-    return InsightsReader(who.rights.within("read"), who.is_signed_in, who.log_access, find_time_zone(zone))
+def build_sheet_reader(who: Operator, zone: tzinfo) -> InsightsReader:
+    """Return the reader for whom a CSV file is written."""
+    return InsightsReader(who.rights.within("read"), who.is_signed_in, who.log_access, zone)
 
 
 def write_table_sheet(table: InsightTable) -> bytes:
-    """Return all rows of a table as CSV. An unknown figure is an empty cell."""
+    """Return all rows of a table as CSV. An unknown figure is an empty cell.
+
+    The estimated part of hours comes last, so that the other columns keep the places that they have always had.
+    """
+    hours = [column for column in table.columns if column.unit == "hours"]
     has_issues = any(row.url for row in table.rows)
     figures = (column.label + _CSV_UNITS.get(column.unit, "") for column in table.columns)
     header = (table.subject, table.detail, *figures, table.remark, "Issue" if has_issues else "")
+    estimates = [f"{column.label} (estimated part)" for column in hours]
 
     def list_cells(row: TallyRow) -> Iterator[Cell]:
         values = (row.tallies[column.key].value for column in table.columns)
         cells = (row.name, row.detail, *(value and round(value, 1) for value in values), row.remark, row.url)
-        return (cell for heading, cell in zip(header, cells, strict=True) if heading)
+        yield from (cell for heading, cell in zip(header, cells, strict=True) if heading)
+        yield from (row.tallies[column.key].estimated for column in hours)
 
-    return write_sheet(list(filter(None, header)), (list(list_cells(row)) for row in table.rows))
+    return write_sheet([*filter(None, header), *estimates], (list(list_cells(row)) for row in table.rows))
 
 
 def _build_row_view(name: TableName, table: InsightTable, row: TallyRow, address: PageAddress) -> InsightRowView:
@@ -133,7 +151,8 @@ def _build_row_view(name: TableName, table: InsightTable, row: TallyRow, address
 
     def link(column: InsightColumn, tally: IncidentTally) -> FigureLink:
         href = FigurePlace(name, row_name, column.key).build_href(address) if tally.counted else ""
-        return FigureLink(label=column.label, text=format_tally_value(tally.value, column.unit), href=href)
+        text = label_estimate(format_tally_value(tally.value, column.unit), tally, column.unit)
+        return FigureLink(label=column.label, text=text, href=href)
 
     return InsightRowView(
         name=row.name,

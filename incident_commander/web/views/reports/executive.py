@@ -1,13 +1,16 @@
-"""Generates the executive report of a period in Markdown. A past period's report depends only on stored data."""
+"""Generates the executive report of a period in Markdown. It depends only on stored data."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 
 from incident_commander.core.base import Value
 from incident_commander.core.impact import DEFAULT_SOURCE
 from incident_commander.core.store import Database
 from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import format_local_time, get_reader_zone, use_reader_zone
 from incident_commander.core.times import TO_RESOLVE
+from incident_commander.incidents.impact.facts import MAX_TRANSIENT_SECONDS
 from incident_commander.incidents.impact.figures import describe_dismissed
 from incident_commander.incidents.impact.model_record import ModelRecord
 from incident_commander.incidents.impact.periods import Period
@@ -18,12 +21,16 @@ from incident_commander.incidents.impact.results import (
     ListedIncident,
     Trend,
 )
-from incident_commander.incidents.insights.tables import load_noisiest_alert
-from incident_commander.incidents.insights.tallies import INCIDENTS, PAGES, TallyRow
+from incident_commander.incidents.insights.alerts import ALL_NIGHT_PAGES, ALL_PAGES
+from incident_commander.incidents.insights.staff import NIGHT
+from incident_commander.incidents.insights.tables import InsightsReader, TableName, load_insights
+from incident_commander.incidents.insights.tallies import INCIDENTS, NIGHT_PAGES, PAGES, InsightTable, TallyRow
 from incident_commander.incidents.people.requests import PostmortemAsked
 from incident_commander.incidents.people.versions import Version, get_version_text, read_report_versions, save_version
 from incident_commander.incidents.postmortem import escape_markdown
+from incident_commander.oncall.routes.routing import Routing
 
+from ..insights.tables import format_tally_value
 from ..model.record import RECORD_TITLE, WHAT_COUNTS, build_model_record_row
 from ..results import (
     BUDGETS_COUNT,
@@ -42,9 +49,7 @@ _LABELS = {
     "mttr_all": "MTTR of outages",
     "mttd": "Mean time to detect (MTTD)",
     "mtta": "Mean time to acknowledge (MTTA)",
-    "mtbf": "Mean time between outages (MTBF)",
     "efficiency": "Fixed automatically",
-    "noise_reduction": "Alert noise reduction",
     "cost": "Cost of incidents",
     "cost_avoided": "Cost saved (estimated)",
     "ai_spend": "AI spend",
@@ -52,8 +57,11 @@ _LABELS = {
 }
 """The figures in the report, in display order."""
 _LISTED, _LISTED_OPEN = 5, 3
+_MINUTE = "%Y-%m-%d %H:%M"
 _DEFINITIONS = (
     "An outage is an incident of high or critical severity that was not a false alarm or a duplicate. "
+    "An alert that cleared by itself is not an outage, unless requests failed, or it fired for more than "
+    f"{text.format_duration(MAX_TRANSIENT_SECONDS)} and a person responded. "
     "An incident belongs to the period in which it was "
     "opened. An incident starts when failures are first measured or, if none were measured, with its first alert. "
     "The time to detect and the time to resolve are measured from that start. The time to acknowledge is measured "
@@ -84,8 +92,12 @@ async def load_executive_report(
     async with database.read() as unit:
         edits = await read_report_versions(unit, _name(period))
     await results.count_all()
-    trend = await results.trend(period, datetime.now(UTC), amounts="estimated" if estimate else "measured")
-    generated = executive_markdown(trend, await load_noisiest_alert(results, period))
+    now, zone = datetime.now(UTC), period.time_zone
+    trend = await results.trend(period, now, amounts="estimated" if estimate else "measured")
+    # Visitors may read the report, and the command has no routes, so it has a visitor's tables from stored data.
+    insights = await load_insights(database, results, Routing(()), period, now, InsightsReader(zone=zone))
+    with use_reader_zone(zone):
+        generated = executive_markdown(trend, insights.tables)
     markdown = get_version_text(generated, edits, version)
     return ExecutiveReport(
         period=period, markdown=markdown, version=len(edits) if version is None else version, edits=edits
@@ -98,10 +110,10 @@ async def edit_executive_report(database: Database, period: Period, by: str, ask
         await save_version(unit, _name(period), by, asked)
 
 
-def executive_markdown(trend: Trend, noisiest: TallyRow | None = None) -> str:
+def executive_markdown(trend: Trend, tables: Mapping[TableName, InsightTable]) -> str:
     """Return the report of a period, including a comparison with the previous period."""
     results, rows = trend.results, build_trend_rows(trend)
-    live = results.live
+    live, noisiest = results.live, next(iter(tables["alerts"].rows), None)
     parts = [f"# Executive report: {results.period.text}", describe_reporting_period(trend), "## Summary"]
     if live.incidents:
         points, distinct = (*_summary(trend, rows), *_describe_noisiest(noisiest, live)), drop_repeated_durations(rows)
@@ -117,6 +129,12 @@ def executive_markdown(trend: Trend, noisiest: TallyRow | None = None) -> str:
         parts += ["## Longest outages", _incidents(live.longest_outages)]
     if live.oldest_open:
         parts += ["## Still open", _open(live)]
+    parts += _describe_night_pages(tables["alerts"])
+    if tables["causes"].rows:
+        parts += ["## Causes that repeat", _format_first_rows(tables["causes"])]
+    if tables["follow-ups"].rows:
+        note = "These follow-ups are open today. They come from incidents of any period."
+        parts += ["## Open follow-ups", note, _format_first_rows(tables["follow-ups"])]
     if results.error_budgets:
         parts += ["## Error budgets", _budgets(results.error_budgets), BUDGETS_COUNT]
     parts += _model_records(results.models)
@@ -138,8 +156,11 @@ def _name(period: Period) -> str:
 def _summary(trend: Trend, rows: Mapping[str, TrendRow]) -> Iterator[str]:
     live, before = trend.results.live, trend.before.live if trend.before else None
     earlier = f" The previous period had {_counts(before)}." if before and before.incidents else ""
-    cleared = f" Of the outages, {live.cleared_outages:,} cleared without a fix." if live.cleared_outages else ""
-    yield f"There {'was' if live.incidents == 1 else 'were'} **{_counts(live)}**.{cleared}{earlier}"
+    yield f"There {'was' if live.incidents == 1 else 'were'} **{_counts(live)}**.{earlier}"
+    if live.cleared_alerts == 1:
+        yield "1 urgent incident cleared by itself, and does not count as an outage."
+    elif live.cleared_alerts:
+        yield f"{live.cleared_alerts:,} urgent incidents cleared by themselves, and do not count as outages."
     key, what = ("mttr_all", "Outages") if rows["mttr_all"].known else ("mttr", "Incidents")
     if rows[key].known:
         yield f"{what} were resolved in **{rows[key].text}** on average{_against(rows[key])}."
@@ -167,6 +188,34 @@ def _describe_noisiest(alert: TallyRow | None, live: EnvironmentResults) -> Iter
         + (f", and sent {text.format_count(pages, 'page')}." if pages else "."),
         alert.remark,
     )
+
+
+def _describe_night_pages(alerts: InsightTable) -> Iterator[str]:
+    """Yield the section with the alerts that paged at night, or nothing if no page was sent."""
+    pages, nights = (int(alerts.totals[key].value or 0) for key in (ALL_PAGES, ALL_NIGHT_PAGES))
+    if not pages:
+        return
+    yield "## Night pages"
+    yield (
+        f"**{nights:,} of {text.format_count(pages, 'page')}** went out at night. Night is {NIGHT} in the time zone of "
+        f"the person paged, or else in {get_reader_zone()}. A page that reached several people counts once."
+    )
+    rows = [row for row in alerts.rows if row.tallies[NIGHT_PAGES.key].value]
+    rows.sort(key=lambda row: row.tallies[NIGHT_PAGES.key].value or 0, reverse=True)
+    if rows:
+        yield _format_first_rows(replace(alerts, columns=(NIGHT_PAGES, PAGES), rows=rows, detail=""))
+
+
+def _format_first_rows(table: InsightTable) -> str:
+    """Return the first rows of a table of Insights, and say how many more it has."""
+    lines = []
+    for row in table.rows[:_LISTED]:
+        detail = [escape_markdown(row.detail, 120)] if table.detail else []
+        figures = (format_tally_value(row.tallies[column.key].value, column.unit) for column in table.columns)
+        lines.append([escape_markdown(row.name, 200), *detail, *figures])
+    more = f"\n\nInsights lists {len(table.rows) - _LISTED:,} more." if len(table.rows) > _LISTED else ""
+    headings = (table.subject, table.detail, *(column.label for column in table.columns))
+    return _table(list(filter(None, headings)), lines) + more
 
 
 def _counts(found: EnvironmentResults) -> str:
@@ -211,7 +260,7 @@ def _counted_in_mttr(live: EnvironmentResults, rows: Mapping[str, TrendRow]) -> 
     return text.join_sentences(
         counted,
         describe_dismissed(live.dismissed) if incidents else "",
-        f"MTTR of outages counts {outages:,} of high or critical severity." if outages and "mttr_all" in rows else "",
+        f"MTTR of outages counts {text.format_count(outages, 'outage')}." if outages and "mttr_all" in rows else "",
     )
 
 
@@ -245,7 +294,7 @@ def _incidents(incidents: Sequence[ListedIncident]) -> str:
     priced = all(each.cost_usd for each in incidents)
     rows = (
         [
-            f"{each.opened_at:%Y-%m-%d %H:%M}",
+            format_local_time(each.opened_at, _MINUTE),
             escape_markdown(each.title, 120),
             text.format_as_label(each.severity),
             text.format_duration(each.seconds or 0),
@@ -253,16 +302,20 @@ def _incidents(incidents: Sequence[ListedIncident]) -> str:
         ]
         for each in incidents[:_LISTED]
     )
-    return _table(["Detected (UTC)", "Incident", "Severity", TO_RESOLVE, *["Cost"] * priced], rows)
+    return _table(["Detected", "Incident", "Severity", TO_RESOLVE, *["Cost"] * priced], rows)
 
 
 def _open(live: EnvironmentResults) -> str:
     rows = [
-        [f"{each.opened_at:%Y-%m-%d %H:%M}", escape_markdown(each.title, 120), text.format_as_label(each.severity)]
+        [
+            format_local_time(each.opened_at, _MINUTE),
+            escape_markdown(each.title, 120),
+            text.format_as_label(each.severity),
+        ]
         for each in live.oldest_open[:_LISTED_OPEN]
     ]
     more = f"\n\nOther open incidents: {live.open - len(rows):,}." if live.open > len(rows) else ""
-    return _table(["Detected (UTC)", "Incident", "Severity"], rows) + more
+    return _table(["Detected", "Incident", "Severity"], rows) + more
 
 
 def _table(headings: Sequence[str], rows: Iterable[Sequence[str]]) -> str:

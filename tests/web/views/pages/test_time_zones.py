@@ -29,8 +29,10 @@ CONVERTED_BY_THEIR_VIEW = {
     "UpdateRow.body",
     "PostmortemView.html_after",
 }
-DEFINED_IN_UTC = {"BudgetView.name", "BarPlot.title", "PeriodView.text"}
-"""Budgets and results are counted in days that begin at midnight UTC, and say so."""
+DEFINED_IN_UTC = {"BudgetView.name"}
+"""Budgets are counted in days that begin at midnight UTC, and say so."""
+WHOLE_HOURS = {"TrendBar.label", "Tick.text", "BarPlot.summary"}
+"""The steps of a trend begin at the same times of day in every zone."""
 
 
 @pytest.fixture
@@ -76,10 +78,10 @@ async def test_every_tab_of_a_real_and_of_a_recorded_incident_is_in_the_readers_
     found = await in_another_zone(pages.dashboard)
     for address in addresses:
         found |= await in_another_zone(lambda address=address: pages.page(address))
-    assert [f"{field}: {text}" for field, text in found.items() if field not in DEFINED_IN_UTC] == []
+    assert [f"{field}: {text}" for field, text in found.items() if field not in DEFINED_IN_UTC | WHOLE_HOURS] == []
 
 
-async def test_the_documents_that_a_reader_edits_and_copies_are_the_same_in_every_zone(team):
+async def test_a_postmortem_is_the_same_in_every_zone_and_a_report_names_its_zone(team):
     pages = Pages(team.commander.operations, RecordingsFolder(REPOSITORY / "assets" / "scenarios"))
     await team.incident("checkout")
     documents = []
@@ -91,7 +93,8 @@ async def test_the_documents_that_a_reader_edits_and_copies_are_the_same_in_ever
             report = localise_view_times(
                 await pages.page(PageAddress("insights", tab="report")), get_utc_now()
             ).executive
-        documents.append((postmortem.source, postmortem.markdown, report.markdown))
+        documents.append((postmortem.source, postmortem.markdown))
+        assert report.markdown.partition("\n")[0].endswith(f"({zone})")
     assert documents[0] == documents[1]
     assert "Time (IST)" in postmortem.html_after
 
