@@ -51,6 +51,14 @@ async function allowNotifications(say) {
   say(granted ? "This browser notifies you while a tab is open." : "The browser did not allow notifications.");
 }
 
+// A menu that is a <details> closes on Escape and on a click outside it, as a dialog does.
+function closeMenus(event) {
+  for (const menu of document.querySelectorAll(".demo-button details[open]")) {
+    if (event.type === "click" ? !menu.contains(event.target) : event.key === "Escape") menu.open = false;
+  }
+}
+if (typeof document !== "undefined") for (const type of ["click", "keydown"]) document.addEventListener(type, closeMenus);
+
 function clicked(event, say) {
   const button = event.target.closest("button, a");
   if (!button) return;

@@ -202,6 +202,7 @@ def read_the_reports(outage, cleo, axe):
     expect(cleo.locator("#people-load")).to_contain_text("Ben")
     outage.check(cleo, axe, "insights")
     expect(outage.go(cleo, "/ops/insights?tab=report").locator("main")).to_contain_text(FOLLOW_UP)
+    expect(cleo.locator("main")).to_contain_text("Owner: Cleo.")
     outage.go(cleo, "/ops?mine=1")
     press(cleo, "Mark done")
     expect(own).to_contain_text("You have no open follow-ups.")

@@ -89,10 +89,10 @@ async def load_insights(
     compute = partial(_compute_tables, staff, record, period.start, until, reader, team)
     routes = routing.file and routing.directory, routing.on_call and routing.on_call.revision
     version = "insights", reader, until, routes, hash((record.plan, recipients.model_dump_json()))
-    within, hour = reader.limit_services(team), now.replace(minute=0, second=0, microsecond=0)
+    within, hour = reader.limit_services(team), now.astimezone(reader.zone).replace(minute=0, second=0, microsecond=0)
     insights = await results.summarise(version, BY_RESPONSE, compute, period, within=within, team=team)
     follow_ups = await results.summarise(
-        ("follow-ups", reader.has_all_logs, hour),
+        ("follow-ups", reader.has_all_logs, hour.isoformat()),
         BY_FOLLOW_UPS,
         partial(_compute_follow_ups, hour, reader),
         parse_reporting_period(ALL, now),

@@ -137,6 +137,8 @@ class LocalMemory:
             payload=outcome.model_dump(mode="json"),
         )
         async with self._database.write() as unit:
+            if outcome.attempts and await unit.has_earlier_worker("0.6"):  # It could not read them.
+                event = event.updated({"payload": outcome.model_dump(mode="json", exclude={"attempts"})})
             if stored := await _find_remembered(unit, outcome.id):
                 # An incident that was reopened is stored again only if another fix has run since.
                 if len(outcome.attempts) <= len(stored.attempts):

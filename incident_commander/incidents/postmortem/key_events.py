@@ -12,6 +12,8 @@ from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, select_cause_events
 from incident_commander.core.story.fix_purpose import is_guess
+from incident_commander.core.story.team import LEAD
+from incident_commander.core.story.updates import list_standing_notes
 from incident_commander.core.telemetry import Change
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import IncidentTimes, NamedTime, find_first_failing_measurement, is_response
@@ -38,6 +40,7 @@ _RANKS: dict[EventKind, int] = {
     "incident.taken": 2,
     "incident.status_changed": 3,
     "order.given": 3,
+    "role.set": 3,
     "check.judged": 4,
     "plan.edited": 4,
     "quorum.reached": 4,
@@ -49,6 +52,7 @@ _RANKS: dict[EventKind, int] = {
 
 If there are too many key events, the events with the highest rank number are dropped first.
 """
+_UPDATE_RANK = 3
 
 
 class KeyEvent(NamedTuple):
@@ -85,6 +89,7 @@ def select_key_events(
     rows += (KeyEvent(at, words, "Change") for at, words in list_causing_changes(record, story, changes))
     rows += _list_findings(record, story)
     other_events = [event for event in record.of_kind(*_RANKS) if event is not response and event is not end]
+    other_events += (note for note in list_standing_notes(record.events) if "update" in note.payload)
     candidates = _merge_repeats(other_events, record)
     room = max(0, MAX_KEY_EVENTS - len(rows))
     most_important = sorted(candidates, key=lambda row: (row.rank, -row.at.timestamp()))[:room]
@@ -100,7 +105,7 @@ def _merge_repeats(events: Sequence[Event], record: IncidentRecord) -> list[KeyE
         if not words:
             continue
         if words not in rows:
-            rows[words] = KeyEvent(event.occurred_at, words, rank=_RANKS[event.kind])
+            rows[words] = KeyEvent(event.occurred_at, words, rank=_RANKS.get(event.kind, _UPDATE_RANK))
         else:
             rows[words] = rows[words]._replace(times=rows[words].times + 1)
     return list(rows.values())
@@ -137,6 +142,10 @@ def _words(event: Event, record: IncidentRecord) -> str:
         case "round.opened":
             is_again = payload["why"] == "renewed" and read_coded_reason(event.kind, payload).code != "after_closing"
             return "The incident was investigated again" if is_again else ""
+        case "role.set" if payload["role"] != LEAD:
+            return ""
+        case "incident.noted":
+            return f"{describe_ledger_event(event).title}: {payload['text']}"
         case "quorum.reached":
             return _agreement_words(event, record)
         case "check.judged" if payload["met"]:

@@ -30,6 +30,7 @@ from incident_commander.core.llm.proposals import find_proposal
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import build_story
+from incident_commander.core.story.updates import list_updates
 from incident_commander.core.telemetry import Window
 from incident_commander.core.texts.proposal_texts import FIX_BLOCKED
 
@@ -232,6 +233,29 @@ class Ledger:
         self.write("incident.taken", {"by": by, "before": self.incident.taken_by, "reason": ""}, by)
         return self.show(taken_by=by)
 
+    def hand_over(self, to):
+        self.write("incident.handed_over", {"to": to, "before": self.incident.taken_by, "reason": ""}, "Ana")
+        return self.show(taken_by="")
+
+    def set_role(self, person, role):
+        self.write("role.set", {"person": person, "role": role}, "Ana")
+        return self.show()
+
+    def set_call(self, link):
+        self.write("call.set", {"link": link}, "Ana")
+        return self.show()
+
+    def post_update(self, key, *, public=False, **fields):
+        """Post an update whose text is unique. If the key is that of an earlier one, pass `corrects`."""
+        text = f"Text number {len(self.events)} of {key}."
+        update = {"update": key, "text": text, "channel": "", "public": public, "next_minutes": 30}
+        self.write("incident.noted", update | fields, "Cleo")
+        return self.show()
+
+    def withdraw_update(self, key):
+        self.write("note.withdrawn", {"update": key}, "Cleo")
+        return self.show()
+
     def close(self, closure="fixed_by_hand"):
         details = {"reason_code": "closed_by_person", "closure": closure}
         self.incident = self.incident.updated({"fixed_by_hand": closure == "fixed_by_hand"})
@@ -259,7 +283,7 @@ def _dump(value):
 
 
 @st.composite
-def ledgers(draw):
+def ledgers(draw, *, has_team=False):
     """Generate an incident with up to three investigations, in each of which a fix may be offered and run."""
 
     def pick(*choices):
@@ -273,6 +297,8 @@ def ledgers(draw):
         _investigate(ledger, pick)
         if pick(False, False, True):
             ledger.acknowledge(pick("Ana", "Ben"))
+        for _ in range(pick(1, 3, 5) if has_team else 0):
+            _coordinate(ledger, pick)
         _correct(ledger, pick)
         if list_open_options(ledger.record):
             _decide(ledger, pick)
@@ -284,6 +310,27 @@ def ledgers(draw):
         ledger.measure()
     _correct(ledger, pick)
     return ledger
+
+
+def _coordinate(ledger, pick):
+    person, standing = pick("Ana", "Ben", "Cleo"), list_updates(ledger.events)
+    match pick("update", "update", "change", "change", "role", "call", "acknowledge", "hand over"):
+        case "change" if standing:
+            update = pick(*standing)
+            if pick(True, False):
+                ledger.post_update(update.id, public=update.public, corrects=True)
+            else:
+                ledger.withdraw_update(update.id)
+        case "role":
+            ledger.set_role(person, pick("Lead", "Scribe", ""))
+        case "call":
+            ledger.set_call(pick("https://meet.example/a", "Room 4", ""))
+        case "acknowledge":
+            ledger.acknowledge(person)
+        case "hand over":
+            ledger.hand_over(person)
+        case _:
+            ledger.post_update(f"update-{len(ledger.events)}", public=pick(True, False))
 
 
 def _correct(ledger, pick):

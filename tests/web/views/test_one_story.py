@@ -24,6 +24,7 @@ from incident_commander.web.api.mcp.answers import build_incident_explanation
 from incident_commander.web.views.card.content import summary_of_record
 from incident_commander.web.views.dashboard.findings import summarise_agent_finding
 from incident_commander.web.views.dashboard.vote import summarise_latest_vote
+from incident_commander.web.views.pages.incident.coordination import build_coordination_view
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.page import build_incident_header, build_incident_tab
 from incident_commander.web.views.pages.incident_row import add_story, build_incident_row
@@ -159,6 +160,35 @@ def test_an_incident_has_one_duration_and_one_ending_that_do_not_change(ledger):
         assert record.reopened or build_public_incident(record, ()).lasted == lasted
         assert ("fixed it by hand" in postmortem) == (row.fix_label == "Fixed by hand")
     assert bool(durations) == any(record.incident.ended_at for record in ledger.history)
+
+
+@settings(max_examples=40, derandomize=True, deadline=None)
+@given(ledgers(has_team=True))
+def test_every_place_tells_the_same_team_call_and_updates(ledger):
+    for record in ledger.history[1::3]:
+        story, places = build_story(record), read_places(record)
+        view = build_coordination_view(record, story, None, None, BEGAN)
+        message, slack, team = places["message"][0], places["Slack"][0], story.team
+        assert build_incident_explanation(record).story.team == team
+        assert view.team in message
+        assert view.team in slack
+        assert not view.team or view.team.startswith(f"Lead: {team.lead or 'nobody'}")
+        assert team.lead or not record.incident.taken_by
+        assert team.lead not in [member.name for member in team.responders if not member.role]
+        assert view.call == team.call
+        assert story.is_over or (team.call in message and team.call in slack)
+        assert all(update.text in message for update in story.updates)
+        assert [row.text for row in view.latest] == [update.text for update in story.updates]
+        is_promised = bool(story.updates) and record.incident.severity == "critical" and not story.is_over
+        assert bool(view.next_update) == is_promised
+        assert MODEL_TITLE not in view.draft
+
+        standing = {row.text: row.is_public for row in (*view.latest, *view.earlier)}
+        public = build_public_incident(record, ()).model_dump_json()
+        everything = view.model_dump_json() + "".join(said for said, _ in places.values())
+        for text in (note.payload["text"] for note in record.of_kind("incident.noted")):
+            assert (text in public) == standing.get(text, False)
+            assert (text in everything) == (text in standing)
 
 
 def deny(ledger):

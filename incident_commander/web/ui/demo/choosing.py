@@ -34,7 +34,7 @@ def render_case_form() -> rx.Component:
         rx.el.p(
             "Operations starts its demo with ",
             rx.el.a(f"{format_scenario_label(scenario)}, case {case}", href=f"{PATH}?scenario={scenario}&case={case}"),
-            ", and counts its recovery from the alert, not the fault.",
+            ".",
             id="demo-other-figures",
             class_name="demo-note",
         ),

@@ -6,6 +6,7 @@ from datetime import datetime
 from incident_commander.core.base import Value
 from incident_commander.core.provenance import Figure
 from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.incidents.impact.results import LedgerResults
 
@@ -61,7 +62,7 @@ async def build_key_figures(
 
     Until the durations are final, they keep the values that they have in `shown`, the figures that viewers see now.
     """
-    trend = await results.trend(parse_reporting_period(WINDOW, now), now, within=within)
+    trend = await results.trend(parse_reporting_period(WINDOW, now, get_reader_zone()), now, within=within)
     rows = build_trend_rows(trend, is_demo=is_demo, at=now)
     counted = trend.results.practice if is_demo else trend.results.live
     has_data = counted.incidents > (counted.open if is_demo else 0)
@@ -110,7 +111,7 @@ def _mttr(figures: Mapping[str, Figure]) -> tuple[str, str, str]:
     if "mttr_all" not in figures:
         return "mttr", "MTTR", "incident"
     if figures["mttr"].sample_size and not figures["mttr_all"].sample_size:
-        return "mttr", "MTTR of warnings", "warning"
+        return "mttr", "MTTR of minor incidents", "minor incident"
     return "mttr_all", "MTTR of outages", "outage"
 
 

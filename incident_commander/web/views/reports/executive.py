@@ -134,7 +134,11 @@ def executive_markdown(trend: Trend, tables: Mapping[TableName, InsightTable]) -
         parts += ["## Causes that repeat", _format_first_rows(tables["causes"])]
     if tables["follow-ups"].rows:
         note = "These follow-ups are open today. They come from incidents of any period."
-        parts += ["## Open follow-ups", note, _format_first_rows(tables["follow-ups"])]
+        parts += [
+            "## Open follow-ups",
+            note,
+            _format_first_rows(tables["follow-ups"], has_remarks=bool(tables["follow-ups"].remark)),
+        ]
     if results.error_budgets:
         parts += ["## Error budgets", _budgets(results.error_budgets), BUDGETS_COUNT]
     parts += _model_records(results.models)
@@ -206,15 +210,22 @@ def _describe_night_pages(alerts: InsightTable) -> Iterator[str]:
         yield _format_first_rows(replace(alerts, columns=(NIGHT_PAGES, PAGES), rows=rows, detail=""))
 
 
-def _format_first_rows(table: InsightTable) -> str:
+def _format_first_rows(table: InsightTable, *, has_remarks: bool = False) -> str:
     """Return the first rows of a table of Insights, and say how many more it has."""
     lines = []
     for row in table.rows[:_LISTED]:
         detail = [escape_markdown(row.detail, 120)] if table.detail else []
         figures = (format_tally_value(row.tallies[column.key].value, column.unit) for column in table.columns)
-        lines.append([escape_markdown(row.name, 200), *detail, *figures])
+        lines.append(
+            [escape_markdown(row.name, 200), *detail, *figures, *([escape_markdown(row.remark)] if has_remarks else [])]
+        )
     more = f"\n\nInsights lists {len(table.rows) - _LISTED:,} more." if len(table.rows) > _LISTED else ""
-    headings = (table.subject, table.detail, *(column.label for column in table.columns))
+    headings = (
+        table.subject,
+        table.detail,
+        *(column.label for column in table.columns),
+        table.remark if has_remarks else "",
+    )
     return _table(list(filter(None, headings)), lines) + more
 
 
