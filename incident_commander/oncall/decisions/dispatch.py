@@ -247,9 +247,7 @@ async def store_dispatches(unit: Unit, dispatches: Sequence[Dispatch], now: date
         if incident is None or known != dispatch.before or _editable(incident) != _editable(dispatch.incident):
             outdated.append(dispatch.incident.id)
             continue
-        if _has_new_fields(dispatch) and await unit.has_earlier_worker("0.6"):
-            dispatch.is_paged = False
-            dispatch.notifications = [message.updated({"can_wait": False}) for message in dispatch.notifications]
+        await _adapt_to_earlier_workers(unit, dispatch)
         await _change_incident(unit, incident, dispatch, now)
         await store_last_turns(unit, dispatch.paging.taken_turns)
         if dispatch.known is not None and dispatch.known != known:
@@ -262,9 +260,12 @@ async def store_dispatches(unit: Unit, dispatches: Sequence[Dispatch], now: date
     return outdated
 
 
-def _has_new_fields(dispatch: Dispatch) -> bool:
-    """Return whether a dispatch stores fields that a worker of version 0.6 could not read. They only affect counts."""
-    return dispatch.is_paged or any(message.can_wait for message in dispatch.notifications)
+async def _adapt_to_earlier_workers(unit: Unit, dispatch: Dispatch) -> None:
+    """Drop the fields that a running worker of version 0.6 could not read. They only affect counts."""
+    has_new_fields = dispatch.is_paged or any(message.can_wait for message in dispatch.notifications)
+    if has_new_fields and await unit.has_earlier_worker("0.6"):
+        dispatch.is_paged = False
+        dispatch.notifications = [message.updated({"can_wait": False}) for message in dispatch.notifications]
 
 
 def _find_unannounced_assignment(history: PagingHistory, known: NotifiedState | None) -> Assignment | None:

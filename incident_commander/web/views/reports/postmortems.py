@@ -81,10 +81,9 @@ def load_postmortem(
     source = get_version_text(generated, versions, number)
     shown = source
     if audience == "internal":
-        is_newest = number in (None, len(versions))
-        notice = write_revision_notice(record) if is_newest else ""
-        current = add_saved_items(source, record) if is_newest else source
-        shown = add_pins_to_postmortem(add_model_title(insert_notice(current, notice), record), pins)
+        if number in (None, len(versions)):
+            shown = insert_notice(add_saved_items(source, record), write_revision_notice(record))
+        shown = add_pins_to_postmortem(add_model_title(shown, record), pins)
     shown = add_open_incident_notice(shown) if is_open else shown
     if written is None and source == generated and is_being_measured(record):
         shown = insert_notice(shown, BEING_MEASURED)

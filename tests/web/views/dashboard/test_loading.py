@@ -133,7 +133,7 @@ async def test_mttr_counts_the_same_outages_as_the_time_to_recovery_and_says_how
         return figure.label, figure.value, figure.note
 
     await ledgers.write(database, *ledgers.incident("warning", 0, 720, severity="medium"))
-    assert await mttr() == ("MTTR of warnings", "12 h", "1 warning, from start to resolution")
+    assert await mttr() == ("MTTR of minor incidents", "12 h", "1 minor incident, from start to resolution")
     await ledgers.write(database, *ledgers.incident("outage", 0, 10))
     assert await mttr() == ("MTTR of outages", "10 min", "1 outage, from start to resolution")
     of_all = (await LedgerResults(database).of(parse_reporting_period("7d", now))).live.figures["mttr"]
