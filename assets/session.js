@@ -34,6 +34,13 @@ const field = (label, attributes) =>
   h("label", { key: label }, h("span", null, label), h("input", { required: true, maxLength: 256, ...attributes }));
 const button = (label, className, onClick) =>
   h("button", { type: onClick ? "button" : "submit", className, onClick }, label);
+const staySignedInBox = (defaultChecked) =>
+  h(
+    "label",
+    { className: "tick" },
+    h("input", { type: "checkbox", name: "remember", defaultChecked }),
+    h("span", null, "Stay signed in on this device"),
+  );
 
 export function SignIn({ ways, onSignedIn, again }) {
   const [attempt, problem] = useAttempts(again ? undefined : "sign-in-refusal");
@@ -58,12 +65,7 @@ export function SignIn({ ways, onSignedIn, again }) {
     oidc && button("Continue with single sign-on", "primary", signOn),
     field("Name", { name: "name", maxLength: 64, defaultValue: again, autoComplete: "username", autoCapitalize: "none" }),
     field(byToken ? "Operator token" : "Password", { name: byToken ? "token" : "password", ...secret }),
-    h(
-      "label",
-      { className: "tick" },
-      h("input", { type: "checkbox", name: "remember" }),
-      h("span", null, "Stay signed in on this device"),
-    ),
+    staySignedInBox(false),
     button("Sign in", oidc ? "secondary" : "primary"),
     problem,
     passwords
@@ -219,11 +221,17 @@ export function Arrival({ checklist, children }) {
   // The code is sent only after a tap, so that a scanner's preview does not use it up.
   if (phone) {
     const next = location.pathname + location.search === checklistPage ? checklistPage : incidents;
+    const signIn = attempt(async (form) => {
+      await send("/phone", phone);
+      if ("remember" in form) await send("/remember", {});
+      startAnew(next);
+    });
     return h(
       "form",
-      { className: "panel control-form sign-in welcome", onSubmit: attempt(() => send("/phone", phone).then(() => startAnew(next))) },
+      { className: "panel control-form sign-in welcome", onSubmit: signIn },
       h("h1", null, "Sign in this phone"),
       h("p", { className: "muted" }, "Continue only if this is your account and you created the QR code yourself."),
+      staySignedInBox(true),
       button(`Sign in as ${phone.name}`, "primary"),
       problem,
     );

@@ -114,6 +114,11 @@ def test_what_each_service_said_is_told_with_who_said_it_and_adds_up(
     page = viewer.open("/ops/settings?tab=ai")
     expect(page.locator("#ai")).to_contain_text("8 of 8 configured")
     expect(page.locator("#ai [data-service][data-state=ok]")).to_have_count(8)
+    results = [
+        {"content": {"text": text}, "location": {"type": "S3", "s3Location": {"uri": f"s3://runbooks/{file}"}}}
+        for file, text in {"pools.md": "Raise the pool.", "errors.md": "HighErrorRatio: check the release."}.items()
+    ]
+    asking.serve("bedrock-agent-runtime", {"Retrieve": lambda asked: {"retrievalResults": results}})
     incident = alerted(server, "checkout")
 
     insights = viewer.open(f"/ops/incidents/{incident}?tab=evidence", width=390).locator("#insights")
@@ -127,7 +132,8 @@ def test_what_each_service_said_is_told_with_who_said_it_and_adds_up(
     similar = insights.locator("[data-insight=similar]")
     for name in ("Knowledge Bases", "Agent memory", "Titan embeddings"):
         expect(similar.locator(f"[data-by='{name}']")).to_contain_text("loopback")
-    expect(similar.get_by_text("s3://runbooks/pools.md")).to_be_visible()
+    expect(similar.get_by_text("s3://runbooks/errors.md")).to_be_visible()
+    expect(similar).not_to_contain_text("pools.md")
     expect(similar.locator("a")).to_have_count(0)
 
     models = part_of(page, "models").locator("[data-world=live]")

@@ -149,6 +149,9 @@ def get_on_call(admin: Admin) -> None:
     admin.press(phone, "Add this device")
     expect(step.locator("#phone")).to_contain_text("You get pages on Chrome on Linux.")
     expect(phone.locator("#device-step")).to_contain_text("This device is added.")
+    expect(phone.locator("#session-step")).to_contain_text("This device stays signed in until")
+    expect(step.locator("#phone")).not_to_contain_text("None of your devices stays signed in")
+    expect(step.locator("#phone h3")).to_contain_text("To do")  # A real phone could not open the local address.
     admin.press(step, "Preview")
     expect(step.locator(".review")).to_contain_text("Ada (for primary)")
     admin.sees(admin.laptop, "preview")
@@ -181,6 +184,8 @@ def connect_host(admin: Admin, host: PrivateHost, address: str) -> None:
 def allow_restart_and_drill(admin: Admin, host: PrivateHost) -> None:
     step, process = admin.laptop.locator("#fixes"), host.run("systemctl show --value -p MainPID shop")
     admin.press(admin.laptop, "Next: Fixes")
+    expect(step.locator("#refused-fixes [data-fix]").first).to_be_attached()
+    expect(step.locator("#refused-fixes [data-fix]").first).to_be_hidden()
     admin.click(step.locator("[data-service=shop] [data-fix=restart]"))
     admin.sees(admin.laptop, "levels")
     admin.click(admin.laptop.locator("dialog[open] [data-level=ask]"))

@@ -45,8 +45,8 @@ def test_another_recording_never_shows_the_first_ones_content(viewer):
     expect(demo.locator("#saved")).not_to_be_attached()
     page = open_without_socket(viewer, "/transparency")
     expect(page.locator("[data-waiting]")).to_be_attached()
-    page.locator(".contributions-origin a").click()
+    page.locator("#scenarios").get_by_text("Memory leak").click()
     expect(page.locator("#picture")).not_to_be_attached()
     page.evaluate("releaseSocket()")
-    expect(page.locator("#recordings summary strong")).to_contain_text("case 76")
+    expect(page.locator("#scenarios [aria-current=true]")).to_have_text("Memory leak")
     assert viewer.errors == []

@@ -54,7 +54,7 @@ def test_no_tab_of_an_incident_opens_with_too_many_words(viewer, name):
 @pytest.mark.parametrize("name", RECORDINGS)
 def test_no_tab_of_transparency_opens_with_too_many_words(viewer, name):
     page = viewer.open(f"/transparency?recording={name}&tab=what-if", width=390, height=844)
-    expect(page.locator("#recordings summary strong")).to_be_in_viewport(ratio=1)
+    expect(page.locator("#recordings summary strong, #scenarios [aria-current=true]")).to_be_in_viewport(ratio=1)
     expect(page.locator(".tabs [aria-current=page]")).to_be_in_viewport()
     counts = words_by_tab(page, RECORDING_TABS)
     assert max(counts.pop(("services", width)) for width in (390, 1440)) <= MOST_WORDS_TO_INVESTIGATE

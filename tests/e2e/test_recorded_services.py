@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 
 from incident_commander.demo.replay.recording import Recording, load_recording
 from tests.e2e.conftest import Server, Viewer
-from tests.loopback.account.stand_in_recordings import INVESTIGATED, LOCAL, RUNS, SCRIPTED
+from tests.loopback.account.stand_in_recordings import FEATURED, INVESTIGATED, RUNS, SCRIPTED
 from tests.loopback.aws.ai.test_practice_with_services import SCENARIO, SEED
 from tests.loopback.aws.all_services import all_services, settings_of
 from tests.web.ui.recorded import FILES
@@ -55,9 +55,8 @@ def test_shipped_recordings_are_local_or_say_who_really_answered(server: Server,
             badges = page.locator(".tab .provenance")
             others = badges.filter(has_not_text="stand-in, not AWS")
             expect(others.filter(has_not_text="OpenAI-compatible endpoint")).to_have_count(0)
-        elif file.stem == LOCAL:
+        elif file.stem in FEATURED:
             expect(page.locator("#service-steps").get_by_text("Local, not AWS")).to_have_count(7)
-            expect(page.locator("#service-guardrails")).to_contain_text("password=[hidden-")
         else:
             expect(page.locator(".tab[data-tab=services]")).to_contain_text("No AI service was used in this run")
     assert viewer.errors == []
@@ -82,9 +81,9 @@ def test_every_badge_says_loopback_and_no_call_shows_a_scripted_answer(
     expect(calls.filter(has_text="from the cache")).to_have_count(again)
     assert ai_answers.draft is not None
     expect(page.locator("body")).not_to_contain_text(ai_answers.draft.text)
-    expect(page.locator(".card-services")).to_contain_text("with no real answers")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     page.locator(".tabs").get_by_role("link", name="Reasoning").click()
+    expect(page.locator("#made")).to_contain_text("with no real answers")
     asked = {each.service for each in recorded.record.ai_usage if each.service}
     expect(page.locator("#made [data-service]").filter(has_text="stand-in, not AWS")).to_have_count(len(asked))
     expect(page.locator("#contributions [data-state=recorded]")).to_have_count(0)

@@ -10,7 +10,9 @@ from incident_commander.core.incident import STAGES
 from incident_commander.core.record import IncidentRecord
 from incident_commander.demo.replay.recording import Recording
 from incident_commander.web.ui.transparency.address import TABS, format_tab_label
+from incident_commander.web.views.recording.contributions import build_contributions_view
 from tests.e2e.conftest import Server, Viewer
+from tests.loopback.account.stand_in_recordings import FEATURED
 from tests.web.ui.recorded import FILES, kept
 
 pytestmark = pytest.mark.e2e
@@ -35,19 +37,43 @@ def opened(viewer: Viewer, tab: str, *, width: int = 1440, dark: bool = False) -
     return page
 
 
-def test_the_first_screen_shows_the_picture_the_model_and_the_aws_services(viewer: Viewer) -> None:
+def test_four_named_scenarios_are_visible_at_once_and_each_has_its_own_attribution(viewer: Viewer) -> None:
+    page = viewer.open("/transparency", width=390, height=844)
+    links = page.locator("#scenarios a")
+    expect(links).to_have_text(["Database cascade", "API overload", "Memory leak", "Security breach"])
+    expect(links.first).to_have_attribute("aria-current", "true")
+    for width in (390, 1440):
+        page.set_viewport_size({"width": width, "height": 844})
+        for link in links.all():
+            expect(link).to_be_in_viewport(ratio=1)
+    own_steps = [build_contributions_view(kept(f"{name}.json")).services for name in FEATURED]
+    expect(page.locator("#contributions li .muted")).to_have_text([step.text for step in own_steps[0]])
+    page.locator(".tabs").get_by_text("AI services").click()
+    expect(page.locator("#service-steps")).to_be_visible()
+    for link, steps in zip(links.all(), own_steps, strict=True):
+        link.click()
+        expect(link).to_have_attribute("aria-current", "true")
+        expect(page.locator("#service-steps li strong")).to_have_text([step.text for step in steps])
+        expect(page.locator("#service-steps blockquote")).to_have_text([step.item for step in steps if step.item])
+        expect(page.locator("#service-steps").get_by_text("Local, not AWS")).to_have_count(7)
+        expect(page.locator("main")).not_to_contain_text("another recording")
+    assert viewer.errors == []
+
+
+def test_the_first_screen_shows_the_picture_and_the_aws_services_and_links_to_a_model(viewer: Viewer) -> None:
     page = viewer.open("/transparency")
-    expect(page.locator(".recordings li:not([data-incident])")).to_have_count(len(FILES))
+    expect(page.locator("#scenarios a, .recordings li:not([data-incident])")).to_have_count(len(FILES))
     expect(page.locator("#label")).to_contain_text("simulated incident")
     expect(page.locator(".step-head h2")).to_have_text(
         ["Alert", "Evidence", "Possible causes", "Vote", "Fix and result"]
     )
-    expect(page.locator("[data-node=model]")).to_contain_text("not Bedrock")
     expect(page.locator("[data-contributor=Guardrails]")).to_contain_text("LocalMasked a secret.")
     expect(page.locator("h1")).to_contain_text("Confirmed: ")
     expect(page.locator("[data-node=cause-1]")).to_contain_text(re.compile(r"Score \d+%"))
     for part in ("#picture", "#contributions"):
         expect(page.locator(part)).to_be_in_viewport(ratio=1)
+    page.get_by_role("link", name="See a model at work").click()
+    expect(page.locator("[data-node=model]")).to_contain_text("not Bedrock")
     contradicting = page.locator(".diagram-lines [data-kind=contradicts]").first
     expect(contradicting).to_be_visible()
     page.get_by_text("About this recording").click()
@@ -59,7 +85,7 @@ def test_the_first_screen_shows_the_picture_the_model_and_the_aws_services(viewe
 
 
 def test_a_node_leads_to_its_details_and_takes_the_keyboard_there(viewer: Viewer) -> None:
-    page = viewer.open("/transparency")
+    page = viewer.open("/transparency?recording=database_cascade-3")
     details = {
         "[data-node=cause-1] a": ("[data-claim='hypothesis.1']", "Total weight"),
         "[data-node=vote] a": ("#ballots", "5 of 5"),
@@ -74,7 +100,7 @@ def test_a_node_leads_to_its_details_and_takes_the_keyboard_there(viewer: Viewer
 
 
 def test_another_recording_is_one_click_and_one_address_away(viewer: Viewer) -> None:
-    other = next(file.stem for file in FILES if file.stem != NAME)
+    other = next(file.stem for file in FILES if file.stem not in (NAME, *FEATURED))
     page = opened(viewer, "decisions")
     page.locator("#recordings summary").click()
     page.locator(f".recordings a[href*='recording={other}&']").click()
@@ -83,7 +109,7 @@ def test_another_recording_is_one_click_and_one_address_away(viewer: Viewer) -> 
     expect(page.locator(".recordings")).to_be_hidden()
     assert f"recording={other}&tab=decisions" in page.url
     page.go_back()
-    expect(chosen).to_contain_text(f"case {RECORDING.run.seed}")
+    expect(page.locator(f"a[href*='recording={NAME}&'][aria-current=true]")).to_be_attached()
     assert viewer.errors == []
 
 
@@ -205,7 +231,7 @@ def test_analytics_tells_the_simulated_clock_from_the_wall_clock(viewer: Viewer)
 def test_a_recording_that_is_not_there_is_said_to_be_missing(viewer: Viewer) -> None:
     page = viewer.open("/transparency?recording=no-such&tab=decisions")
     expect(page.get_by_role("alert")).to_contain_text("there is no recording 'no-such'")
-    expect(page.locator(".recordings li:not([data-incident])")).to_have_count(len(FILES))
+    expect(page.locator("#scenarios a, .recordings li:not([data-incident])")).to_have_count(len(FILES))
     expect(page.locator("#label")).to_have_count(0)
 
 

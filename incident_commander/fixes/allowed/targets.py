@@ -30,6 +30,7 @@ class FixUse:
         is_for_any_kind: Whether it can be the cure of a defect, which does not depend on the kind of service.
         is_discovered: Whether its resource was found by a tag.
         needs_defect: Whether it can be planned only after something has gone wrong, so that no drill can rehearse it.
+        lacks_consent: Whether root has not allowed it on the host, which is the usual state of most fixes.
         extension: A sentence about what else turning it on would allow, even if it is on already.
     """
 
@@ -39,6 +40,7 @@ class FixUse:
     is_for_any_kind: bool = False
     is_discovered: bool = False
     needs_defect: bool = False
+    lacks_consent: bool = False
     extension: str = ""
 
 

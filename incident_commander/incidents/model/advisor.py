@@ -21,15 +21,19 @@ from incident_commander.core.llm.requests import (
     Asked,
     Draft,
     Guarded,
+    Knowledge,
     MeteredAnswer,
     Outcome,
+    Passage,
     Situation,
     Suspicion,
 )
 from incident_commander.core.marks import mark_text
 from incident_commander.core.texts import wording as text
+from incident_commander.core.texts.fault_texts import format_fault_title
 from incident_commander.core.texts.wording import describe_time_range
 from incident_commander.fixes.agents.case import Case
+from incident_commander.llm.retrieval.relevance import select_relevant
 
 if TYPE_CHECKING:
     from incident_commander.llm.ai_services import AiServices
@@ -117,7 +121,9 @@ class AiAdvisor:
         _, situation, screened = await self._screened(asked_by, case, situation_of(case, found, seen))
         lead = found.hypotheses[0] if found and found.hypotheses else None
         said = await self._ai_services.organisation.ask(asked_by, _guidance_question(lead, situation))
-        return screened.with_(AiAnswers(guidance=said.value, usage=said.used))
+        return screened.with_(
+            AiAnswers(guidance=_drop_unrelated_passages(said.value, case, situation), usage=said.used)
+        )
 
     @_catching_errors
     async def on_words(self, incident: Incident, update: Update) -> AiAnswers:
@@ -162,7 +168,7 @@ class AiAdvisor:
     async def _organisation_knowledge(self, case: Case, situation: Situation) -> AiAnswers:
         """Return what the organisation's documents say about such incidents."""
         said = await self._ai_services.organisation.ask(_for("diagnosis", case.incident), _question(situation))
-        return AiAnswers(knowledge=said.value, usage=said.used)
+        return AiAnswers(knowledge=_drop_unrelated_passages(said.value, case, situation), usage=said.used)
 
     @_catching_errors
     async def _analysed(self, case: Case, situation: Situation) -> AiAnswers:
@@ -181,7 +187,7 @@ class AiAdvisor:
 
     @_catching_errors
     async def _similar(self, case: Case, situation: Situation) -> AiAnswers:
-        """Return passages about similar incidents from documents and memory, the most similar first."""
+        """Return the relevant passages from documents and memory, the most similar first."""
         asked_by, looked_for = _for("diagnosis", case.incident), _question(situation)
         service = situation.services[0] if situation.services else ServiceName("unknown-service")
         written, remembered = await asyncio.gather(
@@ -192,9 +198,11 @@ class AiAdvisor:
         used = (*written.used, *remembered.used)
         if not passages:
             return AiAnswers(usage=used)
-        embedded = await self._ai_services.embedder.embed(asked_by, [looked_for, *(each.text for each in passages)])
-        near = embedded.value.rank_by_similarity()
-        return AiAnswers(similar=tuple(passages[index] for index in near[:SIMILAR]), usage=(*used, *embedded.used))
+        # The symptoms find the passages, but they would rank one about an affected caller above one about the cause.
+        subject = _describe_cause(situation.suspicions[0]) if situation.suspicions else looked_for
+        embedded = await self._ai_services.embedder.embed(asked_by, [subject, *(each.text for each in passages)])
+        ranked = [passages[index] for index in embedded.value.rank_by_similarity()]
+        return AiAnswers(similar=_select_relevant(ranked, case, situation)[:SIMILAR], usage=(*used, *embedded.used))
 
 
 def add_model_draft(update: Update, ai_answers: AiAnswers) -> Update:
@@ -247,6 +255,29 @@ def _guard_findings(what: str, checked: Guarded) -> tuple[str, ...]:
     return tuple(f"{what}: {finding}" for finding in (*checked.findings, *rated))
 
 
+def _drop_unrelated_passages(answer: Knowledge, case: Case, situation: Situation) -> Knowledge:
+    """Return an answer without its unrelated search results. A written answer keeps all the sources that it cites."""
+    if answer.text:
+        return answer
+    return answer.updated({"passages": _select_relevant(answer.passages, case, situation)})
+
+
+def _select_relevant(passages: Sequence[Passage], case: Case, situation: Situation) -> tuple[Passage, ...]:
+    """Return the passages about the alerts or the most likely cause.
+
+    The symptoms are no topics, because they mention every service that the failure has reached.
+    """
+    topics = list({alert.name for alert in case.alerts}) or [situation.title]
+    if not situation.suspicions:
+        return select_relevant(passages, topics, next(iter(case.incident.services), ""))
+    lead = situation.suspicions[0]
+    return select_relevant(passages, [*topics, _describe_cause(lead)], lead.service)
+
+
+def _describe_cause(cause: Suspicion) -> str:
+    return f"{text.format_identifier(cause.fault)}: {format_fault_title(cause.fault, cause.service)}"
+
+
 def _question(situation: Situation) -> str:
     symptoms = "; ".join(situation.observations[:MAX_SYMPTOMS])
     return f"What is known of incidents such as {situation.title}? Symptoms: {symptoms}"
@@ -254,7 +285,7 @@ def _question(situation: Situation) -> str:
 
 def _guidance_question(lead: Hypothesis | None, situation: Situation) -> str:
     what = f"{text.format_identifier(lead.fault)} of {lead.service}" if lead else situation.title
-    return f"How is {what} mended? Symptoms: {'; '.join(situation.observations[:MAX_SYMPTOMS])}"
+    return f"How can we fix {what}? Symptoms: {'; '.join(situation.observations[:MAX_SYMPTOMS])}"
 
 
 def _services(case: Case, suspected: Sequence[Hypothesis]) -> Iterator[ServiceName]:

@@ -25,7 +25,7 @@ MAX_CLOCK_OFFSET = timedelta(minutes=1)
 _UPGRADE_ADVICE = (
     "its host probe is from version 0.5, so install the current one. It also reports containers, supervised programs, "
     "releases, banned addresses, the kernel's journal, the process that fills a disk, and gaps in the monitoring. "
-    "It can undo releases, stop runaway processes and free disk space"
+    "It can restore a release, stop runaway processes and free disk space"
 )
 
 

@@ -112,7 +112,10 @@ class FixableHosts(FixableSystems):
         actions = dict.fromkeys(action for subject in subjects for action in subject.allows)
         uses = {
             action: FixUse(
-                tuple(_list_blockers(action, subjects)), hosts=(first.step,), needs_defect=action != REHEARSED_ACTION
+                tuple(_list_blockers(action, subjects)),
+                hosts=(first.step,),
+                needs_defect=action != REHEARSED_ACTION,
+                lacks_consent=_lacks_consent(action, subjects),
             )
             for action in actions
         }
@@ -147,9 +150,14 @@ def _is_worth_listing(unit: HostService, state: HostState, report: HostReport) -
     return is_listening and state.service_named(unit.name) is not None and not has_role(unit.name, "system")
 
 
+def _lacks_consent(action: ActionName, subjects: Sequence[_Subject]) -> bool:
+    """The instances of a service may differ, so one that would run the fix is enough."""
+    return not any(subject.allows.get(action) for subject in subjects)
+
+
 def _list_blockers(action: ActionName, subjects: Sequence[_Subject]) -> Iterator[FixBlocker]:
-    """Name what a fix lacks. The instances of a service may differ, so one that would run it is enough."""
-    if not any(subject.allows.get(action) for subject in subjects):
+    """Name what a fix lacks."""
+    if _lacks_consent(action, subjects):
         yield FixBlocker(label=_REFUSED, sentence=_explain_refusal(action, subjects))
     if not any(subject.host.can_act for subject in subjects):
         if subjects[0].host.account:

@@ -98,12 +98,14 @@ class AllowedFixesView(Value):
     """One page of the table.
 
     Attributes:
+        refused_groups: The columns that are folded away, because the hosts refuse all their fixes.
         selection: Identifies all rows that match the search, so that a batch never includes one that is new.
         total, matching: How many rows the viewer may see, and how many of them match the search.
         locked: Why an admin cannot change the table. It is empty for everybody else.
     """
 
     groups: tuple[FixGroupView, ...] = ()
+    refused_groups: tuple[FixGroupView, ...] = ()
     dialogs: tuple[FixDialogView, ...] = ()
     selection: str = ""
     total: int = 0
@@ -138,8 +140,10 @@ async def build_allowed_fixes_view(
     is_admin = who.rights.has("administer")
     locked = await operations.setup.sections.explain_locked("policy") if is_admin else ""
     builder = _PageBuilder(situation.catalogue, accounts, everybody, table.inventory.list_targets())
+    offered, refused = _split_off_refused_columns([fix for row in rows for fix in row])
     return AllowedFixesView(
-        groups=tuple(map(builder.build_group, group_by(rows, lambda row: row[0].target.group).values())),
+        groups=builder.build_groups(offered),
+        refused_groups=builder.build_groups(refused),
         dialogs=tuple(builder.build_dialog(fix) for row in rows for fix in row),
         selection=identify_fix_rows(matching),
         total=total,
@@ -175,6 +179,21 @@ def _hash_targets(targets: Iterable[FixTarget]) -> str:
     return hashlib.sha256(repr(names).encode()).hexdigest()[:20]
 
 
+def _split_off_refused_columns(fixes: list[AllowedFix]) -> tuple[list[AllowedFix], list[AllowedFix]]:
+    """Return the fixes to show, and those of the columns in which every fix is off and refused by its host.
+
+    If that is true of all columns, they are all shown, because their cells say how to allow a fix.
+    """
+    shown_columns = {
+        (fix.target.group, fix.action)
+        for fix in fixes
+        if fix.cell.level != "off" or not fix.target.uses[fix.action].lacks_consent
+    }
+    shown = [fix for fix in fixes if (fix.target.group, fix.action) in shown_columns]
+    refused = [fix for fix in fixes if (fix.target.group, fix.action) not in shown_columns]
+    return (shown, refused) if shown else (refused, [])
+
+
 def _shorten_problems(problems: Sequence[str]) -> tuple[str, ...]:
     if (more := len(problems) - MAX_SHOWN_PROBLEMS) <= 0:
         return tuple(problems)
@@ -192,7 +211,11 @@ class _PageBuilder:
         self._catalogue, self._accounts, self._everybody = catalogue, accounts, everybody
         self._by_service = group_by((target for _, target in all_rows), lambda target: target.service)
 
-    def build_group(self, rows: Sequence[Sequence[AllowedFix]]) -> FixGroupView:
+    def build_groups(self, fixes: Sequence[AllowedFix]) -> tuple[FixGroupView, ...]:
+        rows = group_by(fixes, lambda fix: fix.target.place).values()
+        return tuple(map(self._build_group, group_by(rows, lambda row: row[0].target.group).values()))
+
+    def _build_group(self, rows: Sequence[Sequence[AllowedFix]]) -> FixGroupView:
         used = {fix.action for row in rows for fix in row}
         actions = [action for action in self._catalogue.actions if action in used]
         return FixGroupView(

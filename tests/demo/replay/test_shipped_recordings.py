@@ -16,7 +16,7 @@ from incident_commander.web.views.recording.proof import verify_recorded_decisio
 from incident_commander.web.views.recording.reasoning import build_reasoning_view
 from incident_commander.web.views.recording.services import build_ai_services_view
 from tests.compatibility.test_previous_release import PREVIOUS_VERSION
-from tests.loopback.account.stand_in_recordings import INVESTIGATED, LOCAL, RUNS
+from tests.loopback.account.stand_in_recordings import INVESTIGATED, RUNS, WITH_MEMORY
 from tests.real_run import RealRun
 from tests.running import REPOSITORY
 from tests.web.ui.recorded import FILES, kept
@@ -36,8 +36,8 @@ def test_the_signatures_and_the_ledger_verify(file: Path) -> None:
     proof = verify_recorded_decision(kept(file.name))
     assert [step.name for step in proof.steps if step.state == "fail"] == []
     unproven = [step.name for step in proof.steps if step.group != "certificate" and step.state != "pass"]
-    # The ledger of LOCAL also had the earlier incident, whose events are not in the recording.
-    assert unproven == (["The ledger is complete"] if file.stem == LOCAL else [])
+    # The ledger of WITH_MEMORY also had the earlier incident, whose events are not in the recording.
+    assert unproven == (["The ledger is complete"] if file.stem == WITH_MEMORY else [])
 
 
 @for_each_file

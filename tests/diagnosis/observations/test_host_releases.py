@@ -5,7 +5,7 @@ import pytest
 from incident_commander.core.telemetry import Service, Topology, Window
 from incident_commander.platforms.hosts.telemetry.changes import list_host_changes
 
-from .test_hosts import NOW, at, diagnose, errors, host, stop
+from .test_hosts import NOW, at, diagnose, edit, errors, host, stop
 
 LINK = {"subject": "worker", "at": at(-60), "form": "link", "path": "/srv/w/current", "before": "r/1", "now": "r/2"}
 CODE = LINK | {"form": "code", "path": "/srv/w", "previous_commit": "a" * 40, "commit": "b" * 40}
@@ -53,6 +53,18 @@ def test_a_harmless_release_is_only_listed():
     assert found.title == "postgres was killed by SIGKILL at 12:03 UTC"
     (change,) = list_host_changes([worker], Window(start=at(-3600), end=NOW))
     assert change.summary == "The symlink /srv/w/current of worker on app1 was switched from r/1 to r/2"
+
+
+def test_the_probes_own_files_are_not_listed_as_changes():
+    others = ["/etc/incident-commander/.env", "/etc/shop/probe.ini"]
+    own = [
+        "/etc/incident-commander/probe.ini",
+        "/etc/incident-commander/probe.ini.suggested",
+        "/etc/sudoers.d/incident-commander-probe",
+        "/etc/systemd/system/incident-commander-probe.timer",
+    ]
+    worker = host("worker", file_changes=[edit("worker", subject=path, services=[]) for path in (*own, *others)])
+    assert [change.files[0] for change in list_host_changes([worker], Window(start=at(-3600), end=NOW))] == others
 
 
 @pytest.mark.parametrize(("alerting", "check"), [("worker", "released"), ("proxy", "down")])

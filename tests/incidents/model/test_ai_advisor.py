@@ -30,7 +30,7 @@ from incident_commander.llm.guarding import Guarding
 from incident_commander.llm.model_tasks import ModelTasks
 from incident_commander.llm.reasoner import LOCAL, Reasoner
 from incident_commander.llm.retrieval.embedding import Embedding
-from incident_commander.llm.retrieval.knowledge import KnowledgeBase
+from incident_commander.llm.retrieval.knowledge import AskOrganisation, KnowledgeBase
 from incident_commander.llm.retrieval.remembering import Remembering
 from incident_commander.llm.router import Latencies
 from tests.core.store.databases import opened
@@ -76,6 +76,26 @@ async def test_where_one_fails_what_the_others_say_stands_and_why_is_told(tmp_pa
     assert said.analysis is not None
     assert {usage.task for usage in said.usage} == {"guard", "analyse", "retrieve", "recall"}
     assert len(said.usage) == len(recorded)
+
+
+@pytest.mark.parametrize("has_runbook", [True, False])
+async def test_no_search_result_about_another_problem_is_passed_on(tmp_path: Path, has_runbook: bool) -> None:
+    case = LEAKING.case()
+    runbook = Passage(title="Owners", text=f"What is known of {case.incident.title}: call the owner.")
+    documents = [Passage(title="Holidays", text="What is known of the holidays is in the calendar of the team.")]
+
+    async def read_documents(asked: Asked) -> Sequence[Passage]:
+        return [*documents, runbook] if has_runbook else documents
+
+    async with opened(tmp_path) as database:
+        ai_services = answered_here(database)
+        ai_services.retriever = base = KnowledgeBase(ai_services.reasoner, None, "", read_documents)
+        ai_services.organisation = AskOrganisation(ai_services.reasoner, None, "", base, read_documents)
+        advisor, seen = AiAdvisor(ai_services), detection.examine(case).evidence
+        said = (await advisor.on_causes(case, None, seen)).with_(await advisor.on_remedies(case, None, seen))
+        ai_services.close()
+    for passages in (said.similar, said.knowledge.passages, said.guidance.passages):
+        assert [passage.title for passage in passages] == ([runbook.title] if has_runbook else [])
 
 
 class Blocking:

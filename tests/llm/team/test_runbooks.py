@@ -236,7 +236,7 @@ class Base:
     provenance: Provenance
 
     async def retrieve(self, asked: Asked, query: str, limit: int) -> MeteredAnswer[tuple[Passage, ...]]:
-        passages = (Passage(title="Holidays", text="Ask HR."), Passage(title="Mail", text="Drain the queue."))
+        passages = (Passage(title="Holidays", text="Ask HR."), Passage(title="Mail", text="Drain a stuck queue."))
         return MeteredAnswer(passages, self.provenance)
 
 
@@ -246,6 +246,12 @@ async def test_the_knowledge_base_adds_related_passages_and_its_failure_is_a_pro
     failed = await known(replace(team, knowledge_base=Base(LOCAL)), alert())
     assert failed.runbooks == ()
     assert failed.problems[0].startswith("The knowledge base could not be searched")
+
+
+async def test_a_models_search_gets_nothing_from_the_knowledge_base_that_lacks_its_keywords() -> None:
+    (tool,) = (await known(TeamKnowledge(Base(Provenance(kind="live", source="loopback"))))).tools
+    assert (await tool.run({"query": "queues"})).lines == ["# Mail", "Drain a stuck queue."]
+    assert (await tool.run({"query": "a certificate"})).lines == []
 
 
 def test_doctor_shows_the_sources_of_runbooks(folder: Path) -> None:

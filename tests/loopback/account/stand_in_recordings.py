@@ -1,8 +1,8 @@
 """Records the shipped runs that use AI services: run it with `python -m`.
 
 The requests for AWS services go to a stand-in server, whose answers the pages never show. The runs in INVESTIGATED also
-have a real model's investigation, so they are only recorded again with `--ask`. The run LOCAL has no AWS
-credentials, so the local implementation of each service does its work, with the runbooks in RUNBOOKS.
+have a real model's investigation, so they are only recorded again with `--ask`. The runs in FEATURED have no
+AWS credentials, so the local implementation of each service does its work, with the runbooks in RUNBOOKS.
 """
 
 import argparse
@@ -19,9 +19,10 @@ from ..aws.front import Front
 from ..aws.services import GOOD
 
 INVESTIGATED = ("ddos_attack-1", "ddos_attack-3", "memory_leak-6", "database_cascade-3")
-NOT_INVESTIGATED = ("ddos_attack-2", "security_breach-1", "storage_failure-1")
+NOT_INVESTIGATED = ("ddos_attack-2", "storage_failure-1")
 RUNS = (*INVESTIGATED, *NOT_INVESTIGATED)
-LOCAL = "database_cascade-76"
+WITH_MEMORY = "database_cascade-76"
+FEATURED = (WITH_MEMORY, "api_overload-3", "memory_leak-3", "security_breach-1")
 RUNBOOKS = Path(__file__).with_name("demo_runbooks")
 WITHOUT_AWS = {
     "AWS_CONFIG_FILE": os.devnull,
@@ -59,7 +60,7 @@ def record(run: str, *options: str, model: dict[str, str] | None = None) -> "sub
         script(front)
         command = [sys.executable, "-m", "incident_commander", "record-scenarios"]
         command += ["--with", "aws" if model is None else "aws+model", "--only", scenario, "--seed", seed, *options]
-        environment = own | (WITHOUT_AWS if run == LOCAL else settings_of(front)) | (model or {})
+        environment = own | (WITHOUT_AWS if run in FEATURED else settings_of(front)) | (model or {})
         return subprocess.run(command, env=environment, cwd=REPOSITORY, text=True, capture_output=True)
 
 
@@ -71,7 +72,7 @@ def main() -> int:
     given = parser.parse_args()
     model = {name: value for name, value in os.environ.items() if name.startswith("IC_AI")} if given.ask else None
     code = 0
-    for run in given.runs or (INVESTIGATED if given.ask else (*NOT_INVESTIGATED, LOCAL)):
+    for run in given.runs or (INVESTIGATED if given.ask else (*NOT_INVESTIGATED, *FEATURED)):
         done = record(run, "--folder", str(given.folder.resolve()), model=model)
         print(done.stdout, done.stderr, sep="", end="", flush=True)
         code = code or done.returncode

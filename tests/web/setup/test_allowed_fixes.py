@@ -18,9 +18,11 @@ from incident_commander.core.files.toml import parse_toml
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.fixes.policy import FIX_LEVELS
 from incident_commander.core.telemetry import Topology
+from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.platforms.aws import sources as aws_sources
 from incident_commander.platforms.aws.actions.tagged.stored import AccountDiscovery, store_discovery
 from incident_commander.platforms.hosts.client.ssh import SshTransport
+from incident_commander.platforms.hosts.probe.suggesting.consent import FIX_DESCRIPTIONS
 from incident_commander.platforms.kubernetes import fixable as cluster_fixes
 from incident_commander.platforms.kubernetes import sources as cluster_sources
 from incident_commander.web.setup.fresh_systems import add_policy_reset
@@ -72,6 +74,23 @@ async def site(tmp_path, monkeypatch):
 
 async def trust(site, action="scale_out"):
     await site.operations.trust.put(action, "live", "auto", "Ada", "it has always worked")
+
+
+async def test_columns_that_the_hosts_refuse_are_folded_away_unless_a_fix_in_them_is_on(site):
+    await site.save(hosts=write_hosts("web-1"))
+    view = await site.view()
+    assert [group.columns for group in view.groups] == [("Restart", "Restore a file")]
+    assert "Restore a release" in view.refused_groups[0].columns
+    folded = [cell for group in view.refused_groups for row in group.rows for cell in row.cells]
+    assert {cell.caption for cell in folded} == {"Host refuses"}
+    assert {cell.id for cell in folded} <= {dialog.id for dialog in view.dialogs}
+
+    await site.set("nginx", "restore_release", "ask")
+    assert "Restore a release" in (await site.view()).groups[0].columns
+
+
+async def test_the_host_asks_root_about_a_release_in_the_words_of_the_table():
+    assert FIX_DESCRIPTIONS["restore_release"] == load_catalogue()["restore_release"].word
 
 
 async def test_a_newcomer_turns_on_all_that_a_host_allows_in_one_change(site):

@@ -21,6 +21,7 @@ from incident_commander.web.setup.systems import SystemConnections
 from incident_commander.web.views.setup.checklist import build_setup_view
 from incident_commander.web.views.setup.step import ChecklistStep
 from incident_commander.web.views.setup.systems import SystemKind, SystemRow, build_systems_step
+from incident_commander.web.views.setup.team import build_team_view
 from tests.core.access.team import PASSWORD, URL, team_in
 from tests.http_server import QuietHandler
 from tests.running import free_port, require_program
@@ -156,3 +157,13 @@ def test_the_systems_are_done_while_one_answers_and_only_admins_see_which(result
     )
     assert (for_admin.state, for_viewer.state) == (state, state)
     assert ("10.0.0.11" in repr(for_admin), "10.0.0.11" in repr(for_viewer)) == (state == "problem", False)
+
+
+@pytest.mark.parametrize(("session_hours", "has_choice"), [(720, True), (8, False)])
+async def test_setup_asks_for_a_lasting_session_until_a_device_has_one(tmp_path, session_hours, has_choice):
+    async with team_in(tmp_path, session_hours=session_hours) as team:
+        browser = await team.member("admin", "Ada")
+        operations, ada = team.commander.operations, Operator("Ada", "")
+        assert (await build_team_view(operations, ada)).stays_signed_in is not has_choice
+        assert (await browser.post("/api/session/remember", json={})).status_code == 204
+        assert (await build_team_view(operations, ada)).stays_signed_in

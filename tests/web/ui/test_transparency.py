@@ -65,7 +65,8 @@ async def test_the_open_tab_is_sent_again_in_a_newly_chosen_time_zone(folder: Pa
 
 
 async def test_files_that_cannot_be_shown_are_listed_with_their_reason(folder: Path) -> None:
-    cards = {card.name: card.problem for card in (await opened("/transparency")).cards}
+    state = await opened("/transparency")
+    cards = {card.name: card.problem for card in (*state.cards, *state.scenarios)}
     assert list(cards) == ["cut", "edited", "newer", "whole"]
     assert "is cut off or not JSON" in cards["cut"]
     assert "was changed since it was recorded" in cards["edited"]
@@ -86,7 +87,7 @@ async def test_a_name_that_no_recording_has_is_refused_with_what_there_is(folder
     state = await opened(f"/transparency?recording={name}")
     assert state.problem
     assert state.head.name == ""
-    assert [card.name for card in state.cards][-1] == "whole"
+    assert [card.name for card in state.scenarios] == ["whole"]
 
 
 @pytest.mark.parametrize(

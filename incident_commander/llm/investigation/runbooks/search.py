@@ -14,7 +14,7 @@ from incident_commander.core.llm.usage import Usage
 from incident_commander.llm.ports import Retriever
 from incident_commander.llm.reasoner import LOCAL
 from incident_commander.llm.retrieval.library import load_runbook_passages, rank_passages
-from incident_commander.llm.retrieval.vectors import split_search_words
+from incident_commander.llm.retrieval.relevance import select_by_keywords, select_relevant
 
 from ..citations import Section
 from ..tools import Tool, ToolError
@@ -22,19 +22,6 @@ from .pages import split_long_paragraphs
 
 MAX_PASSAGES = 4
 MAX_ALERTS = 5
-
-_FILLERS = frozenset(
-    split_search_words("an and are as at be by do for from has have how in is it no not of on or the to what with")
-)
-_COMMON = _FILLERS.union(
-    split_search_words(
-        "above alarm alert alerts api app aws below check count critical down error errors failed failing failure"
-    ),
-    split_search_words(
-        "high kube kubernetes low many prod production rate runbook server service slow threshold too up usage"
-    ),
-)
-"""Words that are common in alerts and runbooks on any subject."""
 
 
 class RunbookQuery(BaseModel):
@@ -77,18 +64,16 @@ class RunbookSearch:
         subjects = list(dict.fromkeys(named))[:MAX_ALERTS]
         query = " ".join(chain.from_iterable(subjects))
 
+        def select(passages: Sequence[Passage]) -> list[Passage]:
+            relevant = {passage for name, service in subjects for passage in select_relevant(passages, [name], service)}
+            return [passage for passage in passages if passage in relevant]
+
         def local() -> list[Passage]:
-            fitting = [each for each in self.passages if any(_is_about(each, *subject) for subject in subjects)]
+            fitting = select(self.passages)
             return _in_order(rank_passages(query, fitting, MAX_PASSAGES), fitting)
 
         remote, problems = await self._retrieved(query)
-        # A vector search always returns its nearest passages, however far away they are.
-        near = [
-            each
-            for each in remote
-            if set(split_search_words(f"{each.title} {each.text}")) & (set(split_search_words(query)) - _COMMON)
-        ]
-        found = _merge_passages(await asyncio.to_thread(local), near)
+        found = _merge_passages(await asyncio.to_thread(local), select(remote))
         sections = [Section(f"runbook {each.title}", _lines(each), is_evidence=False) for each in found]
         return sections, [*self.problems, *problems]
 
@@ -96,11 +81,10 @@ class RunbookSearch:
         """Return the `search_runbooks` tool if there is anything to search."""
 
         async def run(given: RunbookQuery) -> Section:
-            keywords = " ".join(word for word in split_search_words(given.query) if word not in _FILLERS)
             remote, problems = await self._retrieved(given.query)
-            found = _merge_passages(
-                await asyncio.to_thread(rank_passages, keywords, self.passages, MAX_PASSAGES), remote
-            )
+            fitting = await asyncio.to_thread(select_by_keywords, self.passages, given.query)
+            local = await asyncio.to_thread(rank_passages, given.query, fitting, MAX_PASSAGES)
+            found = _merge_passages(local, select_by_keywords(remote, given.query))
             if problems and not found:
                 raise ToolError(problems[0])
             lines = [line for each in found for line in (f"# {each.title}", *_lines(each))]
@@ -117,24 +101,6 @@ class RunbookSearch:
         if answered.provenance == LOCAL:
             return (), [f"The knowledge base could not be searched: {answered.fell_back.rstrip('.')}."]
         return answered.value, []
-
-
-def _is_about(passage: Passage, alert: str, service: str) -> bool:
-    """Return whether a runbook passage is about an alert.
-
-    This is the case if the passage mentions the alert, has the service in its title, or shares two key words with the
-    alert's name.
-    """
-    title, whole = split_search_words(passage.title), split_search_words(f"{passage.title} {passage.text}")
-    name, own = split_search_words(alert), set(split_search_words(service)) - _COMMON
-    telling = set(name) - _COMMON - own
-    if name and f" {' '.join(name)} " in f" {' '.join(whole if len(name) > 1 else title)} ":
-        return bool(telling) or len(name) > 1
-    if own and own <= set(title):
-        return True
-    return len(telling.intersection(whole)) + bool(own and own <= set(whole)) >= 2 or (
-        bool(telling) and telling <= set(title)
-    )
 
 
 def _in_order(found: Sequence[Passage], written: Sequence[Passage]) -> list[Passage]:

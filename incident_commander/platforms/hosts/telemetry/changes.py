@@ -2,11 +2,13 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
+from fnmatch import fnmatchcase
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.discovery.host_programs import remove_unit_instance
 from incident_commander.core.discovery.programs import split_lower_case_words
 from incident_commander.core.hosts import (
+    PROBE_POLICY_FILE,
     FileChange,
     FirewallChange,
     HostRelease,
@@ -28,6 +30,8 @@ MAX_CHANGES_PER_HOST = 50
 """An upgrade can change hundreds of files. The newest changes are listed, and those of services are preferred."""
 MAX_NAMED_ITEMS = 3
 
+_PROBE_FILES = (f"{PROBE_POLICY_FILE}*", "/etc/*/incident-commander-probe", "/etc/systemd/*/incident-commander-probe.*")
+"""The probe's policy with its drafts, its entries for cron and sudo, and its units. No service depends on them."""
 _FILE_SUMMARIES = {
     "content": "{path} was changed on {host}",
     "created": "{path} was created on {host}",
@@ -37,7 +41,7 @@ _FILE_SUMMARIES = {
 
 
 def list_host_changes(hosts: Iterable[HostState], window: Window) -> list[Change]:
-    """Return the changes in a window, oldest first, without those that Incident Commander made itself.
+    """Return the changes in a window, oldest first, without Incident Commander's own changes and files.
 
     A change that belongs to no service is attributed to the machine. Each is of the kind `config` and has a source,
     so it is never offered for a rollback.
@@ -59,7 +63,8 @@ def _changes_of(host: HostState, report: HostReport, window: Window, fleet: Sequ
         return not event.is_by_probe and event.at >= window.start and event.earliest < window.end
 
     for file in filter(counts, report.file_changes):
-        yield from _file_changes(host, file, find_first_save(file, report, fleet))
+        if not any(fnmatchcase(file.subject, pattern) for pattern in _PROBE_FILES):
+            yield from _file_changes(host, file, find_first_save(file, report, fleet))
     for release in filter(counts, report.releases):
         if release.form != "package":  # It is listed with the other packages of the same upgrade.
             yield _release_change(host, release)

@@ -23,7 +23,7 @@ _UNREACHABLE = "A phone cannot open this server's local address. An admin must s
 
 
 class PhoneState(OperatorState):
-    """The QR code as an image, the link in it, and the time at which the phone's session will end."""
+    """The QR code as an image, the link in it, and the time at which this browser's session will end."""
 
     phone_image: str = ""
     phone_link: str = ""
@@ -88,10 +88,9 @@ def render_phone_code() -> rx.Component:
             "Anybody who scans it can sign in as you."
         ),
         render_muted_text(
-            "The phone stays signed in until ",
+            "On the phone, leave “Stay signed in on this device” selected. Otherwise, its session expires on ",
             PhoneState.phone_until,
-            ", when this browser's session expires. For a longer session, select “Stay signed in on this "
-            "device” on the phone's on-call checklist.",
+            ", together with this browser's.",
         ),
         rx.el.button("Copy the link", type="button", class_name="secondary", data_copy=PhoneState.phone_link),
         style={"display": "grid", "gap": "var(--space-2)", "justify_items": "start"},

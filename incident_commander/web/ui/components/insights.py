@@ -13,7 +13,7 @@ def render_insight(row: InsightRow) -> rx.Component:
         rx.el.h3(row.label),
         rx.el.ul(rx.foreach(row.answered, _render_answer_source), class_name="ai-answered"),
         rx.cond(row.text != "", rx.el.p(row.text)),
-        render_rows(row.sources, _source, rx.cond(row.text == "", render_empty_state("Nothing was found."))),
+        render_rows(row.sources, _source, rx.cond(row.text == "", render_empty_state("Nothing relevant was found."))),
         rx.cond(
             row.steps,
             rx.el.details(rx.el.summary("Its trace"), rx.el.ol(rx.foreach(row.steps, rx.el.li), class_name="ai-found")),

@@ -30,6 +30,7 @@ from ..components.operator import (
 from ..components.panels import (
     render_empty_state,
     render_event_button,
+    render_expandable,
     render_muted_text,
     render_placeholder,
     render_warning,
@@ -57,6 +58,7 @@ def render_allowed_fixes() -> rx.Component:
     table = rx.fragment(
         _render_toolbar(),
         rx.foreach(_VIEW.groups, _render_group),
+        rx.cond(_VIEW.refused_groups, _render_refused_groups()),
         rx.cond(_VIEW.matching == 0, render_empty_state("No service matches your search.")),
         rx.cond(_VIEW.matching > MAX_PAGE_ROWS, _render_pages()),
         rx.foreach(_VIEW.dialogs, _render_cell_dialog),
@@ -132,6 +134,11 @@ def _render_toolbar() -> rx.Component:
         ),
         class_name="fixes-toolbar",
     )
+
+
+def _render_refused_groups() -> rx.Component:
+    groups = rx.el.div(rx.foreach(_VIEW.refused_groups, _render_group), class_name="column")
+    return render_expandable("Fixes that your hosts do not allow", groups, id="refused-fixes")
 
 
 def _render_group(group: FixGroupView) -> rx.Component:

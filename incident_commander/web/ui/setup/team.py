@@ -8,7 +8,7 @@ from incident_commander.core.health import ON_CALL_PATH
 from ..account.channels import AddDevice
 from ..account.channels_state import ChannelsState
 from ..account.phone import PhoneState, render_phone_code, render_phone_code_button
-from ..components.browser import CreateOwnAccount, WhenShown
+from ..components.browser import CreateOwnAccount, StaySignedIn, WhenShown
 from ..components.commands import render_command
 from ..components.health import render_health_rows
 from ..components.help import render_help_link
@@ -28,9 +28,10 @@ _PUBLIC = "IC_PUBLIC_URL=https://incidents.example.com\nIC_ANONYMOUS=none"
 
 def render_team_step() -> rx.Component:
     """Render the tasks of the step in order, and the shared channels."""
+    is_phone_ready = (_TEAM.devices != "") & _TEAM.is_address_fit & _TEAM.stays_signed_in
     tasks = rx.el.ol(
         _render_task("account", "Your account", _TEAM.has_account, _render_account()),
-        _render_task("phone", "Your phone", _TEAM.devices != "", _render_phone()),
+        _render_task("phone", "Your phone", is_phone_ready, _render_phone()),
         _render_task("routes", "Who is on call", _TEAM.has_routes, _render_rotation()),
         _render_task("test-page", "Test page", SetupState.view.team.state == "done", _render_test_page()),
         class_name="tasks",
@@ -102,6 +103,7 @@ def _render_phone() -> rx.Component:
         rx.el.div(render_phone_code_button(), add, class_name="buttons"),
         render_phone_code(),
         WhenShown.create(on_shown=PhoneState.hide_code, key=_TEAM.devices),  # A new device has used the code up.
+        rx.cond((_TEAM.devices != "") & ~_TEAM.stays_signed_in, _render_short_session()),
     )
     return rx.fragment(
         render_muted_text("A phone needs a public HTTPS address to get push notifications and to approve fixes."),
@@ -109,6 +111,13 @@ def _render_phone() -> rx.Component:
         rx.cond(_TEAM.can_check_address, render_step_test_form("address", "Check the address")),
         rx.cond(~_TEAM.is_address_fit, how),
         rx.cond(_TEAM.has_account, devices),
+    )
+
+
+def _render_short_session() -> rx.Component:
+    return rx.fragment(
+        rx.el.p("None of your devices stays signed in, so you would need your password when you are paged."),
+        StaySignedIn.create(on_done=SetupState.look),
     )
 
 

@@ -23,15 +23,11 @@ def render_ai_service_steps() -> rx.Component:
 
 
 def _render_origin() -> rx.Component:
-    """Say which recording the results come from, and who did the work."""
-    shown, example = TransparencyState.contributions, TransparencyState.example
-    link = rx.el.a(example.label, href=f"{PATH}?{example.query}&tab={TransparencyState.tab}")
-    origin = rx.cond(
-        shown.recording == TransparencyState.name,
-        rx.cond((example.name != "") & (example.name != shown.recording), rx.fragment("Compare ", link, ". ")),
-        rx.fragment("From another recording: ", link, ". "),
-    )
-    return rx.el.p(origin, shown.note, class_name="muted contributions-origin")
+    """Say who did the work. If no model investigated this incident, link to a recording in which one did."""
+    shown, investigated = TransparencyState.contributions, TransparencyState.investigated
+    link = rx.el.a("See a model at work", href=f"{PATH}?{investigated.query}&tab={TransparencyState.tab}")
+    offers_link = (investigated.name != "") & ~shown.is_investigated
+    return rx.el.p(shown.note, " ", rx.cond(offers_link, link), class_name="muted contributions-origin")
 
 
 def _render_brief_service(row: Contribution) -> rx.Component:

@@ -1,4 +1,4 @@
-"""Builds the /transparency page: the list of recordings, and the selected recording with its summary and tabs."""
+"""Builds the /transparency page: the choice of recordings, and the selected one with its summary and tabs."""
 
 import reflex as rx
 
@@ -67,7 +67,11 @@ def _recordings() -> rx.Component:
         ),
         _trial("live", "radio", "In the running agents"),
     )
-    shown = TransparencyState.place == "recording"
+    scenarios = rx.el.nav(
+        rx.foreach(TransparencyState.scenarios, _render_scenario), id="scenarios", aria_label="Scenarios"
+    )
+    is_featured = rx.Var.create(TransparencyState.scenarios).pluck("name").contains(TransparencyState.name)
+    shown = (TransparencyState.place == "recording") & ~is_featured
     listed = rx.el.details(
         rx.el.summary(rx.el.span("Incidents and recordings"), rx.cond(shown, rx.el.strong(TransparencyState.label))),
         rx.el.ul(
@@ -79,6 +83,7 @@ def _recordings() -> rx.Component:
         data_closes_on_choice=True,
     )
     return rx.el.aside(
+        scenarios,
         listed,
         rx.el.div(rx.el.h2("Inject faults"), rx.el.ul(*trials, class_name="trial-ways"), class_name="trials"),
         class_name="recordings-list",
@@ -88,6 +93,16 @@ def _recordings() -> rx.Component:
 
 def _is_here(name: rx.Var[str] | str) -> rx.Var[str]:
     return rx.cond((TransparencyState.place == "recording") & (TransparencyState.name == name), "true", "false")
+
+
+def _render_scenario(row: CardRow) -> rx.Component:
+    return rx.el.a(
+        row.label,
+        href=f"{PATH}?{row.query}&tab={TransparencyState.tab}",
+        aria_current=_is_here(row.name),
+        title=row.title,
+        prevent_scroll_reset=True,
+    )
 
 
 def _own_card() -> rx.Component:

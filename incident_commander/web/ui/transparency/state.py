@@ -19,11 +19,7 @@ from incident_commander.web.views.recording.analytics import AnalyticsView, buil
 from incident_commander.web.views.recording.calibration import HeldView, load_calibration_view
 from incident_commander.web.views.recording.communication import CommunicationView, build_communication_view
 from incident_commander.web.views.recording.confidence import ConfidenceView, build_confidence_view
-from incident_commander.web.views.recording.contributions import (
-    ContributionsView,
-    build_contributions_view,
-    fill_unused_steps,
-)
+from incident_commander.web.views.recording.contributions import ContributionsView, build_contributions_view
 from incident_commander.web.views.recording.decisions import DecisionsTab, build_decisions_tab
 from incident_commander.web.views.recording.evidence import (
     MAX_CLAIM_ID_LENGTH,
@@ -31,7 +27,7 @@ from incident_commander.web.views.recording.evidence import (
     NoSuchClaim,
     build_evidence_view,
 )
-from incident_commander.web.views.recording.folder import RecordingCard
+from incident_commander.web.views.recording.folder import RecordingCard, RecordingsFolder
 from incident_commander.web.views.recording.picture.view import PictureView, build_picture_view
 from incident_commander.web.views.recording.proof import ProofView, verify_recorded_decision
 from incident_commander.web.views.recording.reasoning import ReasoningView, build_reasoning_view
@@ -74,7 +70,8 @@ class TransparencyState(rx.State):
     Attributes:
         place: What is shown: a recording, or one of the fault injection views.
         label: The scenario and case of the displayed recording.
-        example: The recording that shows best what the AI services are for. It is empty if there is none.
+        scenarios: The recordings that are offered by their scenario's name. `cards` has all others.
+        investigated: A recording with a model's investigation. It is empty if there is none.
         loaded: Whether the list of recordings was loaded.
         problem: Why the requested recording cannot be shown. It is empty if there is no problem.
         opened: The expanded statements, by id.
@@ -82,7 +79,8 @@ class TransparencyState(rx.State):
 
     loaded: bool = False
     cards: list[CardRow] = []
-    example: CardRow = CardRow()
+    scenarios: list[CardRow] = []
+    investigated: CardRow = CardRow()
     place: Place = "recording"
     name: str = ""
     label: str = ""
@@ -116,9 +114,7 @@ class TransparencyState(rx.State):
         self.place = "own" if fail == "own" else "live" if fail == "live" else "recording"
         try:
             folder = get_recording_services().folder
-            cards = await folder.cards()
-            self.cards = [card_row(card) for card in cards]
-            self.example = next((card_row(card) for card in cards if card.recalls), CardRow())
+            await self._list_recordings(folder)
             self.loaded = True
             if self.place != "recording":
                 self.problem = ""
@@ -168,6 +164,14 @@ class TransparencyState(rx.State):
         except NothingToTamper as error:
             self.problem = str(error)
 
+    async def _list_recordings(self, folder: RecordingsFolder) -> None:
+        featured = await folder.list_featured()
+        self.scenarios = [
+            card_row(card).updated({"label": format_scenario_label(card.scenario or "")}) for card in featured
+        ]
+        self.cards = [card_row(card) for card in await folder.cards() if card not in featured]
+        self.investigated = next((card_row(card) for card in await folder.playable() if card.investigated), CardRow())
+
     async def _open(self, name: str) -> Recording:
         """Return the recording with that name.
 
@@ -209,7 +213,7 @@ class TransparencyState(rx.State):
         match self.tab:
             case "reasoning":
                 self.picture = await _compute_view(build_picture_view, recording)
-                self.contributions = await self._build_contributions(name, recording)
+                self.contributions = await asyncio.to_thread(build_contributions_view, recording)
                 self.reasoning = await _compute_view(build_reasoning_view, recording)
             case "decisions":
                 self.decisions = await _compute_view(build_decisions_tab, recording)
@@ -221,20 +225,10 @@ class TransparencyState(rx.State):
                 self.communication = await _compute_view(build_communication_view, recording)
                 self.postmortem = await asyncio.to_thread(_build_postmortem, name, recording)
             case "services":
-                self.contributions = await self._build_contributions(name, recording)
+                self.contributions = await asyncio.to_thread(build_contributions_view, recording)
                 self.services = await _compute_view(build_ai_services_view, recording)
             case "analytics":
                 self.analytics = await _compute_view(build_analytics_view, recording)
-
-    async def _build_contributions(self, name: str, recording: Recording) -> ContributionsView:
-        """Return the steps of the AI services. The recording that opens first shows those of the example instead."""
-        own = await asyncio.to_thread(build_contributions_view, recording, name)
-        folder, example = get_recording_services().folder, self.example.name
-        has_aws = any(row.origin == "recorded" for row in own.services)
-        if has_aws or not example or name != await folder.default_name():
-            return own
-        steps = await asyncio.to_thread(build_contributions_view, await folder.open(example), example)
-        return fill_unused_steps(steps, own, recording.run.seed)
 
     def _forget(self, name: str) -> None:
         """Clear all data of the previously displayed recording."""

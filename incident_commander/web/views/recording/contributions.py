@@ -55,29 +55,19 @@ class Contribution(Value):
 
 
 class ContributionsView(Value):
-    """Every supported service. `note` explains their labels, and `recording` is the name of their recording."""
+    """Every supported service. `note` explains their labels."""
 
     services: tuple[Contribution, ...] = ()
     note: str = ""
-    recording: str = ""
+    is_investigated: bool = False
 
 
-def build_contributions_view(recording: Recording, name: str = "") -> ContributionsView:
-    """Return the step of every AWS AI service in the recording with this name, including steps that did not run."""
+def build_contributions_view(recording: Recording) -> ContributionsView:
+    """Return the step of every AWS AI service in a recording, including steps that did not run."""
     record = recording.shown_record
     services = tuple(_build_contribution(step, record) for step in SERVICE_STEPS)
-    return ContributionsView(services=services, note=_explain_labels(services), recording=name)
-
-
-def fill_unused_steps(example: ContributionsView, selected: ContributionsView, case: int) -> ContributionsView:
-    """Return an example's steps. A step that only the selected recording has is taken from there, with its case."""
-    rows = []
-    for row, own in zip(example.services, selected.services, strict=True):
-        if row.origin == "unused" and own.item:
-            rows.append(own.updated({"text": f"In case {case}: {own.text}"}))
-        else:
-            rows.append(row)
-    return example.updated({"services": tuple(rows)})
+    is_investigated = bool(record and record.standing_investigation)
+    return ContributionsView(services=services, note=_explain_labels(services), is_investigated=is_investigated)
 
 
 def _explain_labels(services: tuple[Contribution, ...]) -> str:

@@ -11,11 +11,14 @@ from pydantic import Field
 from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.incident import IncidentStatus
 from incident_commander.core.story import Certainty, build_story
+from incident_commander.core.utilities.grouping import group_by
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording, load_recording
 
 from ..incident.insights import list_answering_services
 
 SUFFIX = ".json"
+FEATURED_SCENARIOS = ("database_cascade", "api_overload", "memory_leak", "security_breach")
+"""The scenarios that /transparency offers by name. It opens with the first."""
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,99}")
 _MAX_CACHED_RECORDINGS = 16
 """How many recordings are cached in memory; other recordings are read from disk again."""
@@ -32,7 +35,7 @@ class RecordingCard(Value):
         acceptable: Whether the decision was right, according to the run's report.
         services: Each AI service that answered during the run, with its location.
         investigated: Whether a real language model investigated the incident and gave an answer.
-        recalls: Whether the run had AI services or their local implementations, and an earlier incident to recall.
+        has_service_results: Whether AI services or their local implementations answered, and no mock server did.
         problem: Why the file cannot be played, and what to do. It is empty if the file can be played.
     """
 
@@ -46,7 +49,7 @@ class RecordingCard(Value):
     acceptable: bool | None = None
     services: tuple[tuple[str, str], ...] = ()
     investigated: bool = False
-    recalls: bool = False
+    has_service_results: bool = False
     problem: str = ""
 
 
@@ -77,12 +80,15 @@ class RecordingsFolder:
         cards = [card for card in await self.cards() if not card.problem]
         return sorted(cards, key=lambda card: (card.status != "resolved", not card.acceptable))
 
-    async def default_name(self) -> str:
-        """Return the name of the recording to show first, or an empty string if none can be played.
+    async def list_featured(self) -> list[RecordingCard]:
+        """Return one recording of each featured scenario that has any, preferably with results of the AI services."""
+        cards = sorted(await self.playable(), key=lambda card: (not card.has_service_results, not card.investigated))
+        by_scenario = group_by(cards, lambda card: card.scenario)
+        return [by_scenario[scenario][0] for scenario in FEATURED_SCENARIOS if scenario in by_scenario]
 
-        It is the first playable recording that has a model's investigation, or else the first playable one.
-        """
-        cards = sorted(await self.playable(), key=lambda card: not card.investigated)
+    async def default_name(self) -> str:
+        """Return the name of the recording to show first, or an empty string if none can be played."""
+        cards = await self.list_featured() or await self.playable()
         return cards[0].name if cards else ""
 
     async def open(self, name: str) -> Recording:
@@ -115,6 +121,7 @@ class RecordingsFolder:
         except UnreadableRecording as error:
             return RecordingCard(name=name, title=name + SUFFIX, problem=str(error))
         record = recording.shown_record
+        calls = record.ai_answers.usage if record else ()
         card = RecordingCard(
             name=name,
             title=recording.title,
@@ -126,7 +133,7 @@ class RecordingsFolder:
             acceptable=recording.report.plan.acceptable,
             services=list_answering_services(record.ai_usage) if record else (),
             investigated=bool(record and record.standing_investigation),
-            recalls=bool(record and record.ai_usage and record.recalled.similar),
+            has_service_results=bool(calls) and not any(call.is_stand_in for call in calls),
         )
         self._cards[name] = _Read(stamp, card)
         return card

@@ -11,6 +11,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 
 CHANGED_NOTHING = "Changed nothing."
+_NOTHING_RELEVANT = "Found nothing relevant."
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,7 +80,7 @@ def _sort_by_search_score(record: IncidentRecord) -> list[Passage]:
 def _describe_search(record: IncidentRecord) -> StepResult:
     passages = _sort_by_search_score(record)
     if not passages:
-        return StepResult("Found no passage.")
+        return StepResult(_NOTHING_RELEVANT)
     # The ledger keeps the passages from an AWS memory in the same list.
     mixed = "" if _is_local(record, "recall") else "Some may come from the memory."
     detail = text.join_sentences(mixed, "This one matches best:")
@@ -89,17 +90,20 @@ def _describe_search(record: IncidentRecord) -> StepResult:
 def _describe_guidance(record: IncidentRecord) -> StepResult:
     guidance = record.ai_answers.guidance
     if guidance is None or not guidance.passages:
-        return StepResult("Found no document.")
+        return StepResult(_NOTHING_RELEVANT)
     if guidance.text:
         return StepResult("Suggested a fix.", item=guidance.text, source=guidance.passages[0].title)
-    shown = [passage.text for passage in _sort_by_search_score(record)[:1]]
-    passage = next((passage for passage in guidance.passages if passage.text not in shown), guidance.passages[0])
+    # The step above quotes the best passage already, so another section of the same document is preferred.
+    best, shown = guidance.passages[0], [passage.text for passage in _sort_by_search_score(record)[:1]]
+    others = (passage for passage in guidance.passages if passage.where == best.where and passage.text not in shown)
     count = text.format_count(len(guidance.passages), "passage")
-    return _quote("Searched for a fix.", f"It found {count}, including this one:", passage)
+    return _quote("Searched for a fix.", f"It found {count} and suggests this:", next(others, best))
 
 
 def _describe_ranking(record: IncidentRecord) -> StepResult:
     ranked = record.ai_answers.similar
+    if not ranked:
+        return StepResult(_NOTHING_RELEVANT, "None of the search results was about this problem.")
     for place, (passage, searched) in enumerate(zip(ranked, _sort_by_search_score(record), strict=True), start=1):
         if passage != searched:
             return _quote("Reordered the passages.", f"It moved this one up to place {place}:", passage)

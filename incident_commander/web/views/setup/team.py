@@ -1,8 +1,11 @@
 """The step Team and phone. It is done when a page has reached somebody who can approve fixes."""
 
 from collections.abc import Collection, Mapping
+from datetime import timedelta
 
 from incident_commander.core.access import Operator
+from incident_commander.core.access.accounts import list_unexpired_credentials
+from incident_commander.core.access.identity import SHORT_SESSION
 from incident_commander.core.base import Value
 from incident_commander.core.event import Update
 from incident_commander.core.health import HealthRow
@@ -28,6 +31,7 @@ class TeamView(Value):
         has_account: Whether the viewer is signed in with an account, and not with the operator token.
         may_create_account: Whether no account that can be used, or that was revoked, has the viewer's name.
         devices: The names of the viewer's personal channels.
+        stays_signed_in: Whether one of the viewer's devices stays signed in, or the viewer has no choice about that.
         can_check_address: Whether IC_PUBLIC_URL is set.
         local_address: The host and port at which a proxy on the server's machine reaches it.
         people: Who is in the routes. It is empty if there are no routes.
@@ -37,6 +41,7 @@ class TeamView(Value):
     has_account: bool = False
     may_create_account: bool = False
     devices: str = ""
+    stays_signed_in: bool = False
     address_rows: tuple[HealthRow, ...] = ()
     is_address_fit: bool = False
     can_check_address: bool = False
@@ -76,6 +81,7 @@ async def build_team_view(operations: Operations, admin: Operator) -> TeamView:
     settings, routing = operations.setup.settings, operations.notifications.routing
     async with operations.database.read() as unit:
         address, account = await describe_public_address(settings, unit), await unit.accounts.get(admin.name)
+        stays_signed_in = await _stays_signed_in(unit, admin, timedelta(hours=settings.session_hours))
     approvers = [person.name for person in _list_paged_approvers(operations)]
     own = [name for name in operations.personal_channels.people(admin.name) if name in approvers]
     devices = operations.personal_channels.entries(admin.name) if admin.has_account else ()
@@ -83,6 +89,7 @@ async def build_team_view(operations: Operations, admin: Operator) -> TeamView:
         has_account=admin.has_account,
         may_create_account=account is None or not (account.password_hash or account.subject or account.revoked),
         devices=", ".join(device.name for device in devices),
+        stays_signed_in=stays_signed_in,
         address_rows=(address,),
         is_address_fit=address.state == "ok",
         can_check_address=bool(settings.public_url),
@@ -91,6 +98,13 @@ async def build_team_view(operations: Operations, admin: Operator) -> TeamView:
         people=format_shortened_list(list(routing.file.people), MAX_NAMES_SHOWN) if routing.file else "",
         test_recipient=next(iter(own or approvers), ""),
     )
+
+
+async def _stays_signed_in(unit: Unit, admin: Operator, longest_life: timedelta) -> bool:
+    sessions = await list_unexpired_credentials(unit, admin.name, "session")
+    if not sessions or longest_life <= SHORT_SESSION:  # A proxy signs people in, or no session may last longer.
+        return True
+    return any(session.expires_at - session.created_at > SHORT_SESSION for session in sessions)
 
 
 def _list_paged_approvers(operations: Operations) -> list[Recipient]:

@@ -1,10 +1,13 @@
-"""The recording in which the local implementations of the AWS AI services have work to do."""
+"""The recordings in which the local implementations of the AWS AI services have work to do."""
 
-from incident_commander.web.views.recording.contributions import build_contributions_view, fill_unused_steps
-from tests.loopback.account.stand_in_recordings import LOCAL, RUNBOOKS
+import pytest
+
+from incident_commander.web.views.recording.contributions import build_contributions_view
+from tests.loopback.account.stand_in_recordings import RUNBOOKS, WITH_MEMORY
 from tests.web.ui.recorded import FILES, kept
 
-EXAMPLE = kept(f"{LOCAL}.json")
+EXAMPLE = kept(f"{WITH_MEMORY}.json")
+SEARCHES = ("Knowledge Bases", "Q Business", "Titan embeddings")
 
 
 def find_steps(view):
@@ -31,9 +34,15 @@ def test_no_recording_contains_the_secret_of_the_demos_alert():
     assert [file.name for file in FILES if "not-a-real-password" in file.read_text()] == []
 
 
-def test_a_step_from_the_selected_recording_names_its_case():
-    selected = build_contributions_view(kept("database_cascade-3.json"))
-    steps = find_steps(fill_unused_steps(build_contributions_view(EXAMPLE), selected, 3))
-    assert steps["Strands"].text == "In case 3: Ran the model's investigation."
-    assert steps["Strands"].source.endswith("not Bedrock")
-    assert steps["Claude"].origin == "local"
+@pytest.mark.parametrize(
+    ("name", "runbook"),
+    [(WITH_MEMORY, "connection-pools.md"), ("api_overload-3", "overload.md"), ("memory_leak-3", "memory.md")],
+)
+def test_the_searches_quote_only_the_runbook_for_the_fault(name, runbook):
+    steps = find_steps(build_contributions_view(kept(f"{name}.json")))
+    assert {steps[service].source for service in SEARCHES} - {""} == {runbook}
+
+
+def test_without_a_runbook_for_the_fault_the_searches_say_so():
+    steps = find_steps(build_contributions_view(kept("security_breach-1.json")))
+    assert {(steps[service].text, steps[service].item) for service in SEARCHES} == {("Found nothing relevant.", "")}

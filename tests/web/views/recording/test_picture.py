@@ -6,7 +6,6 @@ from incident_commander.core.fixes.plan import CheckOutcome
 from incident_commander.core.llm.requests import AiAnswers
 from incident_commander.web.views.recording.confidence import build_confidence_view
 from incident_commander.web.views.recording.contributions import build_contributions_view
-from incident_commander.web.views.recording.folder import RecordingsFolder
 from incident_commander.web.views.recording.picture.view import build_picture_view
 from incident_commander.web.views.recording.reasoning import build_reasoning_view
 from tests.web.ui import story
@@ -30,10 +29,9 @@ def parts_in(recording):
     return {each.service: (each.origin_text, each.text) for each in build_contributions_view(recording).services}
 
 
-async def test_the_first_recording_has_a_models_investigation_and_a_verified_fix():
-    name = await RecordingsFolder(FILES[0].parent).default_name()
+def test_a_recording_shows_its_models_investigation_and_its_verified_fix():
+    name = LEAKING_DEPLOYMENT
     view = build_picture_view(shipped(name))
-    assert name == LEAKING_DEPLOYMENT
     assert view.model.title == f"“{shipped(name).record.standing_investigation.conclusion.title}”"
     assert "the same cause and fix as the agents" in view.model.notes[0]
     assert view.model.label == "From an OpenAI-compatible endpoint, not Bedrock"

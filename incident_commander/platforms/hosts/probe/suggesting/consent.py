@@ -18,7 +18,7 @@ FIX_DESCRIPTIONS = {
     "restart": "restart",
     "restore_file": "restore a changed file in {files}",
     "raise_limit": "raise a limit there",
-    "restore_release": "undo a release",
+    "restore_release": "restore a release",
     "truncate_file": "empty a file in {folders} that fills the disk (its content is lost)",
 }
 INSPECTION_DESCRIPTION = (
