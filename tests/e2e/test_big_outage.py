@@ -19,7 +19,7 @@ from tests.running import wait_until
 pytestmark = pytest.mark.e2e
 
 ROLES = {"Ana": "approver", "Ben": "approver", "Cleo": "responder", "Dan": "viewer"}
-STATUS = 'title = "Acme"\nenvironments = "*"\ncomponents.Payments = "checkout"\n'
+STATUS = 'title = "Acme"\nenvironments = "production"\ncomponents.Payments = "checkout"\n'
 CALL = "https://meet.example/outage?pwd=abcDEF123456ghiJKL"
 INTERNAL = "<img src=x onerror=alert(1)> The *bank* rejects our certificate."
 PUBLIC = "Some <b>card</b> payments fail."

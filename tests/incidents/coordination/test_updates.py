@@ -145,3 +145,18 @@ async def test_nobody_is_reminded_unless_an_open_critical_incident_has_promised_
             await post(team, "This is the last update.", next_minutes=0)
     assert await remind(team, 60) == []
     assert (await read_story(team))["next_update_at"] is None
+
+
+async def test_a_declared_incident_has_no_environment_so_it_is_public_only_while_it_has_a_public_update(team):
+    operations = team.commander.operations
+    operations.status_file = operations.status_file.updated({"environments": ("production",)})
+    assert (await team.ana.post(f"{team.path}/updates/preview", json={"text": "Hello"})).status_code == 409
+    await team.ana.post(f"{team.path}/close", json={"reason": "It is over.", "alerts_ended": True})
+    declaration = {"title": "Nobody can pay", "service": "checkout", "severity": "critical"}
+    team.path = "/api/incidents/" + (await team.ana.post("/api/incidents", json=declaration)).json()["incident_id"]
+    await post(team, "An internal update.")
+    assert "Disruption of Payments" not in (await read_status_files(team))["index.html"]
+    update = (await publish(team, "Payments fail."))["update"]
+    assert "Disruption of Payments" in (await read_status_files(team))["index.html"]
+    await team.ana.delete(f"{team.path}/updates/{update['id']}")
+    assert "Disruption of Payments" not in (await read_status_files(team))["index.html"]

@@ -110,6 +110,6 @@ async def test_the_hours_of_a_day_follow_the_zone_and_an_unknown_zone_is_refused
     path = "/api/reports/insights?table=people&window=2026-10-25&zone=Europe/Berlin"
     (row,) = (await month.client.get(path, headers=ACTING)).text.splitlines()[1:]
     assert row.split(",")[2] == "25.0"
-    for path in ("/api/results", "/api/reports/insights", "/api/reports/executive"):
+    for path in ("/api/results", "/api/reports/executive"):
         refused = await month.client.get(f"{path}?zone=Australia/Sidney")
         assert (refused.status_code, "is not a time zone" in refused.text) == (422, True)

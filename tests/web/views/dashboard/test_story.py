@@ -21,7 +21,9 @@ NOT_CONNECTED = Gap(signal="metrics", reason="no source of metrics", remedy="con
 
 
 def row_of(shown):
-    return add_story(build_incident_row(shown.incident, "needs_you", build_story(shown)), shown.incident, build_story(shown))
+    return add_story(
+        build_incident_row(shown.incident, "needs_you", build_story(shown)), shown.incident, build_story(shown)
+    )
 
 
 def cards_of(shown):

@@ -206,7 +206,7 @@ def _render_preview_dialog() -> rx.Component:
         render_hidden_field("public", "true"),
         *(render_hidden_field(name, previewed[name]) for name in _PREVIEWED_FIELDS),
         card,
-        render_muted_text("Anybody on the internet can read this text. Your name is not shown."),
+        render_muted_text("Anybody who opens the status page will see this incident and this text, but not your name."),
         name=_PREVIEW,
         button="Publish",
     )

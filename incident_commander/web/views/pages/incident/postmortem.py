@@ -14,7 +14,7 @@ from incident_commander.web.views.ops import PostmortemView
 from incident_commander.web.views.reports.figure import PostmortemFigure, build_postmortem_figure
 from incident_commander.web.views.reports.postmortems import Audience, load_postmortem
 from incident_commander.web.views.reports.status.file import StatusFile
-from incident_commander.web.views.reports.status.publishing import explain_unpublished
+from incident_commander.web.views.reports.status.publishing import explain_unpublished, is_on_status_page
 
 from ..address import BACKTEST, PageAddress
 from .postmortem_times import localise_postmortem_times
@@ -69,6 +69,8 @@ def _describe_version(version: Version, audience: Audience) -> str:
 def _publication(record: IncidentRecord, status: StatusFile | None, versions: tuple[Version, ...]) -> str:
     if reason := explain_unpublished(status, record):
         return f"This postmortem is not public, because {reason}."
+    if status and not is_on_status_page(status, record):
+        return "This postmortem is not public until you publish an update, which adds the incident to the status page."
     if versions and versions[-1].markdown:
         return f"Version {len(versions)} is on the status page."
     return "This is a draft. It appears on the status page once you publish it."

@@ -9,7 +9,7 @@ from pydantic import BeforeValidator, Field, StringConstraints, field_validator
 
 from incident_commander.alerts.naming.identity import normalise_environment
 from incident_commander.alerts.naming.stages import PRODUCTION, infer_environment_stage, list_environment_names
-from incident_commander.core.alert import Severity
+from incident_commander.core.alert import DECLARED_SOURCE, Severity
 from incident_commander.core.base import Value
 from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.files.toml import TomlFile
@@ -60,12 +60,16 @@ class StatusFile(Value):
         """Return the public names of an incident's services, in the order of the file."""
         return tuple(name for name, patterns in self.components.items() if _matches(patterns, incident.services))
 
-    def covers(self, incident: Incident) -> bool:
-        """Return whether an incident is real and matches the environments, severities and components in the file."""
+    def covers(self, incident: Incident, *, has_public_update: bool = False) -> bool:
+        """Return whether an incident is real and matches the environments, severities and components in the file.
+
+        A declaration states no environment, so whoever publishes an update about it decides that it affects customers.
+        """
+        is_announced = has_public_update and not incident.environment and DECLARED_SOURCE in incident.sources
         return (
             not (incident.traits.simulated or incident.self_test)
             and incident.severity in self.severities
-            and self._covers_environment(incident)
+            and (is_announced or self._covers_environment(incident))
             and bool(self.components_of(incident))
         )
 

@@ -14,8 +14,9 @@ from incident_commander.core.store.upkeep.newest_archived import find_newest_arc
 from incident_commander.core.telemetry import Window
 from incident_commander.incidents.people.versions import PUBLIC_POSTMORTEM, Version, find_report_versions
 
-from ..public_incident import READ, Level, PublicIncident, build_public_incident, was_an_outage
+from ..public_incident import READ, Level, PublicIncident, build_public_incident
 from .file import StatusFile
+from .publishing import is_on_status_page
 
 DAYS = 90
 MIN_HISTORY_SECONDS = 24 * 3600
@@ -80,7 +81,9 @@ async def read_status(unit: Unit, file: StatusFile, now: datetime) -> StatusPage
     recent = {each.id: each for each in await unit.incidents.real_between(Window(start=start, end=now))}
     published = _find_published_postmortems(await unit.ledger.of_kinds(("report.edited",)))
     older = [await unit.incidents.get(key) for key in published.keys() - recent.keys()]
-    public = await _public(unit, file, [each for each in (*recent.values(), *older) if file.covers(each)])
+    public = await _public(
+        unit, file, [each for each in (*recent.values(), *older) if file.covers(each, has_public_update=True)]
+    )
     incidents = sorted(
         (public[key] for key in public.keys() & recent.keys()),
         key=lambda each: (each.began_at, each.reference),
@@ -123,7 +126,7 @@ async def _public(unit: Unit, file: StatusFile, incidents: Sequence[Incident]) -
             events[event.incident_id].append(event)
         for key, incident in batch.items():
             record = IncidentRecord(incident, tuple(events[key]))
-            if alerts[key].total and was_an_outage(record):
+            if alerts[key].total and is_on_status_page(file, record):
                 found[key] = build_public_incident(record, file.components_of(incident))
     return found
 
