@@ -1,8 +1,7 @@
 """Decides whether a passage that a search returned is about the problem at all.
 
 A search always returns its nearest passages, however far away they are, and every service scores them on its own scale.
-So relevance is judged from the words, in the same way for all services. The measurements behind the thresholds are in
-`docs/reference/diagnosis-rules.md`.
+So relevance is judged from the words, in the same way for all services.
 """
 
 import re
