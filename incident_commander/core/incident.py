@@ -77,8 +77,8 @@ class Incident(Value):
         pinned: The fields that a person has set. A pinned severity is changed only by a new, more severe alert.
         fixed_by_hand: Whether a person resolved the incident. Its status is then `closed`, because `resolved` is
             reserved for fixes by the agents.
-        held_open: Whether a person reopened the incident although no alert was firing. Such an incident does not end
-            automatically.
+        held_open: Whether a person reopened the incident although it was declared or no alert was firing. Such an
+            incident does not end automatically.
         is_paged: Whether a route has paged somebody although the severity was not urgent.
         public: Whether /transparency lists the incident for visitors who are not signed in.
         former_services: The services under the names that earlier versions gave them, or None if no name has changed.

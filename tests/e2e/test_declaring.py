@@ -57,7 +57,7 @@ def test_declaring_an_incident_and_adding_a_responder(viewer, axe):
 
     theirs = viewer.open("/ops/incidents/" + page.url.rpartition("/")[2])
     sign_in(theirs, "dora")
-    press(theirs, "Acknowledge")
+    press(theirs, "Join")
     expect(page.locator("#responders")).to_contain_text("Answered")
     expect(page.locator("#incident .head-marks")).to_contain_text("ana")
     assert viewer.errors == []

@@ -163,6 +163,7 @@ class StoryUpdate(Value):
         channel: The stakeholders' channel that also got it, if any.
         public: Whether it was published on the status page.
         next_minutes: How long after it the next update is due, or 0 if none is.
+        revision: How often it has been corrected.
     """
 
     id: str
@@ -173,6 +174,7 @@ class StoryUpdate(Value):
     public: bool = False
     next_minutes: int = 0
     corrected_at: UtcDatetime | None = None
+    revision: int = 0
 
 
 class Story(Value):

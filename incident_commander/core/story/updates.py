@@ -42,7 +42,9 @@ def compute_next_update_time(incident: Incident, updates: Sequence[StoryUpdate])
 
 def _read_update(note: Event) -> StoryUpdate:
     fields = {name: note.payload[name] for name in ("text", "channel", "public", "next_minutes")}
-    corrected_at = note.recorded_at if "corrects" in note.payload else None
+    correction = (
+        {"corrected_at": note.recorded_at, "revision": note.payload["corrects"]} if "corrects" in note.payload else {}
+    )
     return StoryUpdate.model_validate(
-        {"id": note.payload["update"], "by": note.actor, "at": note.occurred_at, "corrected_at": corrected_at, **fields}
+        {"id": note.payload["update"], "by": note.actor, "at": note.occurred_at, **correction, **fields}
     )

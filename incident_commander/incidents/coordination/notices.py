@@ -5,9 +5,13 @@ from collections.abc import Iterable, Iterator
 
 from incident_commander.core.base import Value, get_utc_now
 from incident_commander.core.incident import Incident
+from incident_commander.core.oncall.responders import list_responder_requests
+from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
+from incident_commander.core.story.team import build_team
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.wording import format_as_one_line, join_sentences
+from incident_commander.oncall.channels import Channel
 from incident_commander.oncall.channels.message import MAX_NOTE_CHARACTERS
 from incident_commander.oncall.delivery.publishing import build_installation_notice
 from incident_commander.oncall.incident_text import build_incident_url
@@ -83,6 +87,36 @@ async def notify_people(
         if message.deliveries:
             await unit.outbox.add(message.updated({"audience": "stakeholders"}))
     return Reach(notified=tuple(notified), missed=tuple(missed))
+
+
+async def notify_team(
+    unit: Unit,
+    notifications: Notifications,
+    record: IncidentRecord,
+    by: str,
+    others: Iterable[str],
+    news: str,
+    body: str,
+) -> Reach:
+    """Notify the team, the shared channels that know of the incident, and the `others`, like `notify_people`.
+
+    While nobody leads, the people who were paged count as the team.
+    """
+    routing, team = notifications.routing, build_team(record)
+    told = await list_told_channels(unit, routing, record.incident)
+    names = [team.lead, team.next_lead, *(member.name for member in team.responders), *others]
+    for request in list_responder_requests(record.events).values():
+        names += request.recipients if request.state == "waiting" else request.shared_channels
+    if not team.lead:
+        names += (channel.person for channel in told)
+    shared = (*routing.always, *(channel.name for channel in told if not channel.person))
+    return await notify_people(unit, notifications, record.incident, by, filter(None, names), news, body, shared)
+
+
+async def list_told_channels(unit: Unit, routing: Routing, incident: Incident) -> list[Channel]:
+    """Return the channels that paging has notified about an incident. It also tells them when the incident ends."""
+    known = await unit.outbox.known(incident.id)
+    return [routing.channels[name] for name in (known.channels if known else ()) if name in routing.channels]
 
 
 def select_quiet_channels(routing: Routing, names: Iterable[str]) -> list[str]:

@@ -25,6 +25,7 @@ class UpdateAsked(NoteAsked):
     public: bool = Field(default=False, description="Whether to publish the text on the status page.")
     preview: Line = Field(default="", description="The `digest` of this text's preview. A public update needs it.")
     corrects: Line = Field(default="", description="The ID of an update to correct. Only its text changes.")
+    revision: int | None = Field(default=None, description="The corrected revision. A newer one causes a refusal.")
     next_minutes: int = Field(
         default=USUAL_UPDATE_MINUTES, ge=0, le=24 * 60, description="When the next update is due. 0 means never."
     )

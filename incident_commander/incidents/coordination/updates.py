@@ -4,18 +4,17 @@ Each function raises UnknownIncident or NotPossible.
 """
 
 import secrets
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from datetime import timedelta
 
 from incident_commander.core.base import IncidentId, JsonObject, Value, get_utc_now
-from incident_commander.core.oncall.responders import list_responder_requests
 from incident_commander.core.privacy.masking import mask_json
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.manual_changes import NotPossible, load_real_record, record_manual_change
 from incident_commander.core.story import StoryUpdate
-from incident_commander.core.story.team import build_team
 from incident_commander.core.story.updates import list_updates
+from incident_commander.core.texts.wording import format_as_one_line
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.oncall.service import Notifications
 
@@ -24,7 +23,7 @@ from ..people.requests import NoteAsked
 from ..postmortem.action_items import SavedItem, compute_short_hash, find_task_lines, list_saved_items
 from ..postmortem.revising import update_postmortem
 from .follow_ups import save_follow_up
-from .notices import Reach, find_mentioned_names, notify_people, select_quiet_channels
+from .notices import Reach, find_mentioned_names, notify_people, notify_team, select_quiet_channels
 from .reminders import schedule_reminder
 from .requests import UpdateAsked
 
@@ -88,17 +87,21 @@ async def post_update(
             raise NotPossible("a public update needs a preview of exactly this text; preview it, and then publish it")
         if repeated := _find_repeated(record, update):
             return PostedUpdate(update=repeated)
+        if asked.corrects and asked.revision not in (None, update.revision - 1):
+            raise NotPossible(
+                "somebody has corrected this update since you opened it; copy your text, and open it again"
+            )
         payload: JsonObject = {
             "update": update.id,
             **update.model_dump(include={"text", "channel", "public", "next_minutes"}),
         }
-        await record_note(unit, incident_id, by, payload | ({"corrects": True} if asked.corrects else {}))
+        await record_note(unit, incident_id, by, payload | ({"corrects": update.revision} if asked.corrects else {}))
         await schedule_reminder(unit, await load_real_record(unit, incident_id))
         await update_postmortem(unit, incident_id)
         news = f"{'Correction' if asked.corrects else 'Update'} from {by}"
         body = f"{update.text}\nThis update is on the status page." if update.public else update.text
-        mentioned = list(find_mentioned_names(notifications.routing, update.text))
-        reach = await _notify_audience(unit, notifications, record, by, update, news, body, mentioned)
+        others = (update.channel, *find_mentioned_names(notifications.routing, update.text))
+        reach = await notify_team(unit, notifications, record, by, others, news, body)
     return PostedUpdate(update=update, notified=reach.notified, missed=reach.missed)
 
 
@@ -112,8 +115,8 @@ async def withdraw_update(
         await record_manual_change(unit, incident_id, "note.withdrawn", by, {"update": update.id})
         await schedule_reminder(unit, await load_real_record(unit, incident_id))
         await update_postmortem(unit, incident_id)
-        body = f"Please disregard the update that {update.by} posted at {update.at:%H:%M} UTC."
-        return await _notify_audience(unit, notifications, record, by, update, f"{by} withdrew an update", body)
+        body = f"Please disregard the update of {update.at:%H:%M} UTC that began: {format_as_one_line(update.text, 50)}"
+        return await notify_team(unit, notifications, record, by, [update.channel], f"{by} withdrew an update", body)
 
 
 def list_stakeholder_channels(routing: Routing) -> list[str]:
@@ -125,7 +128,8 @@ def list_stakeholder_channels(routing: Routing) -> list[str]:
 def _build_update(record: IncidentRecord, routing: Routing, by: str, asked: UpdateAsked) -> StoryUpdate:
     written = {"by": by, "text": mask_json(asked.text)}
     if asked.corrects:
-        return _find_update(record, asked.corrects).updated({**written, "corrected_at": get_utc_now()})
+        earlier = _find_update(record, asked.corrects)
+        return earlier.updated({**written, "corrected_at": get_utc_now(), "revision": earlier.revision + 1})
     channels = {name.casefold(): name for name in list_stakeholder_channels(routing)}
     if asked.channel and asked.channel.casefold() not in channels:
         known = ", ".join(channels.values()) or "there are none; add one on the On call page"
@@ -156,29 +160,3 @@ async def _add_tasks(unit: Unit, incident_id: IncidentId, by: str, text: str) ->
         record = await load_real_record(unit, incident_id)
         if not line.is_done and line.id not in list_saved_items(record):
             await save_follow_up(unit, record, by, SavedItem(text=line.text))
-
-
-async def _notify_audience(
-    unit: Unit,
-    notifications: Notifications,
-    record: IncidentRecord,
-    by: str,
-    update: StoryUpdate,
-    news: str,
-    body: str,
-    mentioned: Sequence[str] = (),
-) -> Reach:
-    """Notify the team, the shared channels that know of the incident, and the update's own channel.
-
-    While nobody leads, the people who were paged count as the team.
-    """
-    routing, team = notifications.routing, build_team(record)
-    known = await unit.outbox.known(record.incident.id)
-    told = [routing.channels[name] for name in (known.channels if known else ()) if name in routing.channels]
-    names = [team.lead, team.next_lead, *(member.name for member in team.responders), update.channel, *mentioned]
-    for request in list_responder_requests(record.events).values():
-        names += request.recipients if request.state == "waiting" else request.shared_channels
-    if not team.lead:
-        names += (channel.person for channel in told)
-    shared = (*routing.always, *(channel.name for channel in told if not channel.person))
-    return await notify_people(unit, notifications, record.incident, by, filter(None, names), news, body, shared)

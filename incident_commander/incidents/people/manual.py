@@ -4,6 +4,7 @@ from collections.abc import Awaitable, Callable
 from datetime import timedelta
 
 from incident_commander.alerts.grouping.closing import end_alerts
+from incident_commander.core.alert import DECLARED_SOURCE
 from incident_commander.core.base import IncidentId, JsonObject
 from incident_commander.core.fixes.manual import CLOSED_BY, Closure
 from incident_commander.core.fixes.plan import ApprovalAnswer
@@ -93,7 +94,7 @@ class ManualControl:
         return closed
 
     async def reopen(self, incident_id: IncidentId, by: str, reason: str, *, via_pagerduty: bool = False) -> Incident:
-        """Reopen an incident that has ended. If no alert is firing, it stays open until a person closes it.
+        """Reopen an incident. If it was declared, or no alert is firing, it stays open until a person closes it.
 
         Raises:
             UnknownIncident: There is no such incident.
@@ -108,7 +109,7 @@ class ManualControl:
                 raise NotPossible(
                     f"the alerts of {incident_id!r} were moved to another incident; undo the merge on its page"
                 )
-            reopened = incident.reopened(held_open=not alerts.firing)
+            reopened = incident.reopened(held_open=not alerts.firing or DECLARED_SOURCE in incident.sources)
             await unit.incidents.update(reopened)
             change: JsonObject = {"from": incident.status, "to": "open", "reason": f"reopened by {by}: {reason}"}
             change |= CodedReason("reopened_by_person", via_pagerduty).fields()

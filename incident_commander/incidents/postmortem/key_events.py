@@ -38,6 +38,7 @@ _RANKS: dict[EventKind, int] = {
     "incident.edited": 2,
     "incident.handed_over": 2,
     "incident.taken": 2,
+    "label.withdrawn": 2,
     "incident.status_changed": 3,
     "order.given": 3,
     "role.set": 3,

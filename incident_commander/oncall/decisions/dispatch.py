@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from incident_commander.alerts.grouping.titles import choose_incident_title, is_about
-from incident_commander.core.alert import SEVERITIES, URGENT
+from incident_commander.core.alert import DECLARED_SOURCE, SEVERITIES, URGENT
 from incident_commander.core.base import Digest, IncidentId, JsonObject
 from incident_commander.core.event import PAGER
 from incident_commander.core.fixes.manual import Silence
@@ -290,7 +290,8 @@ async def _title(unit: Unit, incident: Incident, history: PagingHistory) -> str:
     The current title is kept if it describes one of the most severe firing alerts. Otherwise a new title is created
     from the oldest of these alerts.
     """
-    if incident.ended_at is not None or "title" in incident.pinned or not history.firing:
+    is_declared_again = incident.held_open and DECLARED_SOURCE in incident.sources
+    if incident.ended_at is not None or "title" in incident.pinned or is_declared_again or not history.firing:
         return incident.title
     severity = min((condition.severity for condition in history.firing), key=SEVERITIES.index)
     worst = [episode for condition, episode in history.firing.items() if condition.severity == severity]

@@ -86,7 +86,7 @@ def format_incident_body(
     cause = _list_cause_lines(record, story, opinion, reports_model=reports_model)
     situation = (
         describe_assignment(record),
-        *list_update_lines(story),
+        *(() if story.is_over else list_update_lines(story)),
         find_alert_text(record, sort_own_alerts_first(alerts, paged_for)),
         _part_of(record, paged_for),
         _since(record, now),

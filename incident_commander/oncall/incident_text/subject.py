@@ -73,7 +73,8 @@ def format_incident_subject(
         state = f"{title}, {state}" if state and phase not in ENDED else title
     level = "SELF-TEST" if record.incident.self_test else severity.upper()
     told = f"{level}, {state}" if state else level
-    return f"{told}: {format_as_one_line(describe_other_subject(record, paged_for) or record.incident.title, 160)}"
+    other = describe_other_subject(record, None if change == "handed_over" else paged_for)
+    return f"{told}: {format_as_one_line(other or record.incident.title, 160)}"
 
 
 def find_reported_setback(change: Change, record: IncidentRecord) -> Event | None:

@@ -9,7 +9,7 @@ from incident_commander.core.configuration import watcher
 from incident_commander.core.store import upgrade_schema
 from incident_commander.incidents import expiry
 from incident_commander.incidents.backtest import shadow
-from incident_commander.incidents.coordination import reminders
+from incident_commander.incidents.coordination import endings, reminders
 from incident_commander.incidents.follow_up import NOTE_POSTMORTEMS_SECONDS, note_missing_postmortems
 from incident_commander.incidents.impact.assessor import PRICES_SECONDS
 from incident_commander.incidents.impact.results import STORE_SECONDS
@@ -164,6 +164,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         every(
             reminders.LOOK_SECONDS,
             partial(reminders.send_update_reminders, commander.database, commander.notifications),
+            outside_storms(partial(endings.announce_endings, commander.database, commander.notifications)),
         ),
         every(watcher.LOOK_SECONDS, commander.sources.investigate_again),
         every(TIDY_SECONDS, commander.operations.drills.advance),

@@ -318,7 +318,7 @@ def _coordinate(ledger, pick):
         case "change" if standing:
             update = pick(*standing)
             if pick(True, False):
-                ledger.post_update(update.id, public=update.public, corrects=True)
+                ledger.post_update(update.id, public=update.public, corrects=update.revision + 1)
             else:
                 ledger.withdraw_update(update.id)
         case "role":

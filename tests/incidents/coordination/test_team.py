@@ -122,3 +122,19 @@ async def test_slack_shows_each_change_once_in_one_thread_and_only_links_to_publ
     assert max(len(text["text"]) for text in texts) <= 3000
     assert texts[-1]["text"].endswith("|Publish an update for customers>")
     assert all(block["type"] != "actions" for block in update["blocks"])
+
+
+async def test_a_declared_incident_that_is_reopened_keeps_its_title_and_does_not_end_with_its_alerts(team):
+    declaration = {"title": "Nobody can search", "service": "search", "severity": "critical"}
+    path = "/api/incidents/" + (await team.ana.post("/api/incidents", json=declaration)).json()["incident_id"]
+    other = await team.incident("search")
+    if not path.endswith(other):
+        await team.ana.post(f"{path}/merge", json={"incident_id": other, "reason": "Same."})
+    await team.ana.post(f"{path}/close", json={"reason": "Fixed.", "closure": "fixed_by_hand"})
+    await team.ana.post(f"{path}/reopen", json={"reason": "It is back."})
+    await team.commander.notifications.watcher.look()
+    detail = (await team.ana.get(path)).json()
+    assert (detail["alerts_firing"], detail["incident"]["held_open"]) == (1, True)
+    assert detail["incident"]["title"] == "Nobody can search"
+    draft = await team.ana.get(f"{path}/postmortem/file", params={"audience": "public"})
+    assert "Our team reported the problem." in draft.text

@@ -6,6 +6,7 @@ from unittest.mock import patch
 
 import pytest
 
+from incident_commander.incidents.coordination.endings import announce_endings
 from incident_commander.incidents.coordination.reminders import send_update_reminders
 from incident_commander.oncall.delivery.batch import combine_notifications
 from incident_commander.web.views.reports.status.history import read_status
@@ -160,3 +161,30 @@ async def test_a_declared_incident_has_no_environment_so_it_is_public_only_while
     assert "Disruption of Payments" in (await read_status_files(team))["index.html"]
     await team.ana.delete(f"{team.path}/updates/{update['id']}")
     assert "Disruption of Payments" not in (await read_status_files(team))["index.html"]
+
+
+async def test_a_correction_does_not_overwrite_one_that_its_author_has_not_seen(team):
+    stale = {"corrects": (await post(team, "PayPal works."))["update"]["id"], "revision": 0}
+    for _ in range(2):
+        assert (await post(team, "PayPal fails too.", **stale))["update"]["revision"] == 1
+    assert (await team.ben.post(f"{team.path}/updates", json={"text": "PayPal is fine.", **stale})).status_code == 409
+    assert (await read_story(team))["updates"][0]["text"] == "PayPal fails too."
+
+
+async def test_the_team_and_the_stakeholders_hear_once_of_the_end_and_of_a_reopening(team):
+    async def list_news(name):
+        await team.commander.notifications.watcher.look()
+        await announce_endings(team.commander.database, team.commander.notifications)
+        return [
+            sent.line for sent in await list_messages(team, name) if sent.subject.startswith(("Resolved", "Reopened"))
+        ]
+
+    await team.ana.post(f"{team.path}/roles", json={"person": "cleo", "role": "Communications"})
+    await post(team, "Cards fail.", channel="executives")
+    assert await list_news("executives") == []
+    await team.ben.post(f"{team.path}/close", json={"reason": "We renewed it.", "closure": "fixed_by_hand"})
+    assert await list_news("executives") == await list_news("cleo") == ["Resolved by Ben. We renewed it."]
+    assert await list_news("ana") == []  # Paging tells her.
+    await team.ben.post(f"{team.path}/reopen", json={"reason": "It is back."})
+    for name in ("executives", "cleo", "ana"):
+        assert "It is back." in (await list_news(name))[-1]

@@ -177,7 +177,7 @@ def test_every_place_tells_the_same_team_call_and_updates(ledger):
         assert team.lead not in [member.name for member in team.responders if not member.role]
         assert view.call == team.call
         assert story.is_over or (team.call in message and team.call in slack)
-        assert all(update.text in message for update in story.updates)
+        assert all((update.text in message) != story.is_over for update in story.updates)
         assert [row.text for row in view.latest] == [update.text for update in story.updates]
         is_promised = bool(story.updates) and record.incident.severity == "critical" and not story.is_over
         assert bool(view.next_update) == is_promised

@@ -1,6 +1,5 @@
 """Drafts the postmortem and the updates for customers, from the public view of the incident and fixed wording."""
 
-from incident_commander.core.alert import DECLARED_SOURCE
 from incident_commander.core.fixes.attempts import list_attempts
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import StoryCause, build_message_story
@@ -75,7 +74,7 @@ def _cause(record: IncidentRecord, cause: StoryCause | None) -> str:
 
 
 def _went_well(record: IncidentRecord, cause: StoryCause | None) -> str:
-    is_declared = record.incident.sources == (DECLARED_SOURCE,)
+    is_declared = any(event.payload.get("declared") for event in record.of_kind("incident.opened"))
     lines = [f"- Our {'team' if is_declared else 'monitoring'} reported the problem."]
     if cause is not None and cause.found_by != "person":
         lines.append("- Our measurements pointed to a cause.")

@@ -41,7 +41,7 @@ from ..incident.people import (
 from ..state import LiveState
 
 _PREVIEW = "preview-update"
-_PREVIEWED_FIELDS = ("text", "channel", "next_minutes", "corrects", "preview")
+_PREVIEWED_FIELDS = ("text", "channel", "next_minutes", "corrects", "revision", "preview")
 _INTERVALS = {"15": "In 15 minutes", "30": "In 30 minutes", "60": "In 1 hour", "240": "In 4 hours", "0": "No reminder"}
 
 
@@ -96,8 +96,15 @@ def render_updates_panel() -> rx.Component:
 def render_update_dialogs() -> rx.Component:
     """Render the dialogs for updates."""
     shown = LiveState.coordination
-    quiet = "It goes to the responders and to anybody whom you mention with @. Nobody is paged."
-    corrected = render_muted_text("The correction goes to the same audience. The timeline keeps the earlier text.")
+    quiet = (
+        "It is sent to the responders and to anybody whom you mention with @, without paging them. Everybody who can "
+        "open this incident can read it."
+    )
+    corrected = rx.fragment(
+        render_prefilled_field("corrects"),
+        render_prefilled_field("revision"),
+        render_muted_text("The correction goes to the same audience. The timeline keeps the earlier text."),
+    )
     unavailable = rx.el.p("No update can be published, because ", shown.not_public, ".")
     return rx.fragment(
         render_command_dialog(
@@ -111,7 +118,6 @@ def render_update_dialogs() -> rx.Component:
         render_command_dialog(
             "update",
             "Correct the update",
-            render_prefilled_field("corrects"),
             _render_text("Update"),
             corrected,
             name="correct-update",
@@ -122,9 +128,7 @@ def render_update_dialogs() -> rx.Component:
             _render_public_dialog("publish-update", "Update the status page", *_render_choices()),
             render_dialog("publish-update", "Update the status page", unavailable),
         ),
-        _render_public_dialog(
-            "correct-public-update", "Correct the public update", render_prefilled_field("corrects"), corrected
-        ),
+        _render_public_dialog("correct-public-update", "Correct the public update", corrected),
         _render_preview_dialog(),
         render_command_dialog(
             "withdraw-update",
@@ -143,7 +147,9 @@ def render_update_dialogs() -> rx.Component:
 def _render_update(update: UpdateRow) -> rx.Component:
     dialog = rx.cond(update.is_public, "correct-public-update", "correct-update")
     changes = rx.fragment(
-        render_dialog_button("Correct", dialog, "link-button", corrects=update.id, text=update.text),
+        render_dialog_button(
+            "Correct", dialog, "link-button", corrects=update.id, revision=update.revision, text=update.text
+        ),
         render_dialog_button("Withdraw", "withdraw-update", "link-button", update=update.id, shown=update.text),
     )
     return rx.el.li(

@@ -180,7 +180,7 @@ async def _teach(operations: Operations, key: IncidentId, by: str, form: Form) -
             )
         case "withdraw-label":
             await learning.withdraw(key, by, reason)
-            return Done("Withdrew the label. This incident no longer affects future diagnoses.")
+            return Done("Withdrew the stated cause. This incident no longer affects future diagnoses.")
         case _:
             await learning.reset(by, reason)
             return Done("The default weights are in use again.")

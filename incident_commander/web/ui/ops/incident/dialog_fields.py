@@ -76,6 +76,10 @@ def resolve_fields() -> tuple[rx.Component, ...]:
     return (
         _still_firing(LiveState.about.resolve_waits),
         render_reason_field("What fixed it? (optional, for the postmortem)", required=False),
+        rx.cond(
+            rx.Var.create(LiveState.coordination.latest).pluck("is_public").contains(True),
+            render_muted_text("The status page will show this incident as resolved."),
+        ),
     )
 
 

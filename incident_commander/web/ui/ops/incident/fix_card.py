@@ -110,7 +110,7 @@ def _render_next_step() -> rx.Component:
     successor = rx.el.a("Open the incident that these alerts were moved to", href=fix.successor)
     run = render_dialog_button("Run this fix", "plan", "secondary", plan=fix.plan, shown=fix.description)
     return rx.el.div(
-        rx.el.h3("Next step"),
+        rx.el.h3(rx.cond(LiveState.coordination.latest, "What the agents suggest", "Next step")),
         rx.cond(LiveState.overview.assignment != "", rx.el.p(LiveState.overview.assignment)),
         rx.el.p(rx.cond(fix.successor != "", successor, rx.el.span(fix.next_step))),
         rx.cond(IS_OPEN & fix.may_order, rx.el.div(run, class_name="buttons")),

@@ -15,7 +15,7 @@ from incident_commander.web.views.incident.learning import ConfirmButton, Correc
 
 from ..memory_state import CAUSES, KINDS, MAX_NAME_LENGTH
 from ..state import LiveState
-from .people import IS_REAL, render_command_button, render_command_dialog, render_icon_label
+from .people import IS_OPEN, IS_REAL, render_command_button, render_command_dialog, render_icon_label
 
 _OFFERED = (~SIGNED_IN | has_viewer_right("approve")) & ~rx.Var.create(LiveState.head.asks)
 """Whether to show the controls for confirming or correcting the cause.
@@ -58,7 +58,10 @@ def _confirm(button: ConfirmButton, label: rx.Component | str, style: str = "qui
 
 def render_correct_cause_dialog() -> rx.Component:
     """Render the dialog in which a person enters the correct cause."""
-    form = LiveState.label.form
+    form, suspect = LiveState.label.form, LiveState.overview.cause.suspect
+    rule_out = render_command_button(
+        f"I only know that it is not {suspect}", "hint", "secondary", kind="rule_out", subject=suspect
+    )
     link_or_second_fault = render_expandable(
         "A broken link, or a second fault",
         render_text_field("Other end of the broken link", "link_to", max_length=MAX_NAME_LENGTH),
@@ -78,6 +81,7 @@ def render_correct_cause_dialog() -> rx.Component:
             rx.foreach(
                 LiveState.overview.cause.other_causes, lambda button: _confirm(button, button.text, "secondary")
             ),
+            rx.cond(IS_OPEN & (suspect != ""), rule_out),
             class_name="buttons",
         ),
         button="Save",

@@ -131,7 +131,9 @@ def _acknowledge() -> rx.Component:
     style = rx.cond(head.asks, "secondary acknowledge", "primary acknowledge")
     return rx.cond(
         (head.taken_by == "") | VIEWER_IS_ASKED,
-        people.render_command_button(people.render_icon_label("hand", "Acknowledge"), "take", style),
+        people.render_command_button(
+            people.render_icon_label("hand", rx.cond(head.taken_by == "", "Acknowledge", "Join")), "take", style
+        ),
         rx.el.span(people.render_icon_label("check", done), class_name="acknowledge"),
     )
 

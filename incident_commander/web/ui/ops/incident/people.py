@@ -151,6 +151,7 @@ def render_command_menu() -> rx.Component:
             render_call_button(render_icon_label("phone", "Link to the call")),
             publish,
             follow_up,
+            open=LiveState.coordination.team != "",
         ),
         _render_menu_group("Stop notifications", *_render_quiet_commands()),
         _render_menu_group(
@@ -165,8 +166,8 @@ def render_command_menu() -> rx.Component:
     return render_dialog("more", "This incident", rx.cond(IS_OPEN, while_open, after_end), kind="menu")
 
 
-def _render_menu_group(title: str, *commands: rx.Component) -> rx.Component:
-    return rx.el.details(rx.el.summary(title), *commands, class_name="menu-group")
+def _render_menu_group(title: str, *commands: rx.Component, **attributes: object) -> rx.Component:
+    return rx.el.details(rx.el.summary(title), *commands, class_name="menu-group", **attributes)
 
 
 def _render_quiet_commands() -> tuple[rx.Component, ...]:

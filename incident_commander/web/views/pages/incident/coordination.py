@@ -36,6 +36,7 @@ class UpdateRow(Value):
     audience: Verbatim
     text: Verbatim
     is_public: bool
+    revision: str
 
 
 class FollowUpRow(Value):
@@ -110,6 +111,7 @@ def _build_update_row(update: StoryUpdate) -> UpdateRow:
         audience=f"For {join_with_and([audience for audience in audiences if audience])}",
         text=update.text,
         is_public=update.public,
+        revision=str(update.revision),
     )
 
 

@@ -40,6 +40,7 @@ class CauseHeadline(Value):
         quotation: The first measurement or log line that the built-in checks quote, if they found it.
         missing: What could not be read, if the cause is uncertain.
         confirm: The button that confirms this cause. There is none if it cannot be confirmed.
+        suspect: The service that the built-in checks blame, which a person can rule out.
         other_causes: The buttons that confirm another answer instead.
     """
 
@@ -50,6 +51,7 @@ class CauseHeadline(Value):
     model_notes: Annotated[tuple[str, ...], BY_MODEL] = ()
     quotation: str = ""
     missing: str = ""
+    suspect: Verbatim = ""
     confirm: tuple[ConfirmButton, ...] = ()
     other_causes: tuple[ConfirmButton, ...] = ()
 
@@ -61,7 +63,7 @@ class IncidentOverview(Value):
         warning: Why the displayed state of the incident may be misleading.
         assignment: A handover or an acknowledgement that is not complete.
         declarations: Each person who declared the incident, with what they wrote.
-        note: The newest note that is not an update, with its author.
+        note: The newest note or handover message that is not an update, with its author.
         links: The alerts' runbook and dashboards.
     """
 
@@ -79,10 +81,9 @@ class IncidentOverview(Value):
 def build_incident_overview(data: IncidentData, story: Story) -> IncidentOverview:
     """Return the Overview tab for an incident's story."""
     record = data.record
-    note = next((note for note in reversed(record.of_kind("incident.noted")) if "update" not in note.payload), None)
     overview = IncidentOverview(
         cause=_build_headline(record, story.cause),
-        note=f"Note by {note.actor}: {text.format_as_one_line(str(note.payload['text']), 400)}" if note else "",
+        note=_quote_latest_note(record),
     )
     if risk := record.incident.risk:
         began = f"The risk was assessed on {format_day_and_time(risk.at)}."
@@ -104,6 +105,14 @@ def build_incident_overview(data: IncidentData, story: Story) -> IncidentOvervie
 def describe_symptom(data: IncidentData) -> str:
     """Say what is broken, in the words of the most severe alert, and how many customers it affects."""
     return text.join_sentences(_quote_alert(data), _describe_impact(data.record))
+
+
+def _quote_latest_note(record: IncidentRecord) -> str:
+    for event in reversed(record.of_kind("incident.noted", "incident.handed_over")):
+        if "update" not in event.payload and (words := event.payload.get("text") or event.payload.get("reason")):
+            kind = "Note" if event.kind == "incident.noted" else "Handover note"
+            return f"{kind} by {event.actor}: {text.format_as_one_line(str(words), 400)}"
+    return ""
 
 
 def _quote_alert(data: IncidentData) -> str:
@@ -148,6 +157,7 @@ def _build_headline(record: IncidentRecord, cause: StoryCause) -> CauseHeadline:
         model_notes=_list_model_notes(record) if is_current and is_by_model else (),
         quotation=_quote_evidence(record) if is_current and not is_by_model else "",
         missing=describe_missing_data(record.diagnosis) if not cause.is_known else "",
+        suspect=(cause.service or "") if cause.found_by == "checks" else "",
         confirm=confirm,
         other_causes=tuple(button for button in buttons if button not in confirm and record.standing_label is None),
     )
