@@ -16,7 +16,8 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
 - `incident.declared`: `{name, service, severity, text}`, with the person as actor; `responder.*`: ResponderRequest.
 - `role.set`: `{person, role}`; `call.set`: `{link}`. An empty text removes the role or the link.
 - `incident.noted`: `{text}`. A note that is an update also has `{update, channel, public, next_minutes}`, where
-  `update` is its ID. A later note with the same ID has its number in `corrects`. `note.withdrawn`: `{update}`.
+  `update` is its ID. A correction has the same ID, and `{corrected_by, revision}`.
+  `note.withdrawn`: `{update}`.
 - `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;
   `postmortem.edited`: `{markdown}`, where an empty string restores the generated text; hints and orders: see
   `manual.py`; `incident.edited` also has `detected_at` if the edited field is `start`;

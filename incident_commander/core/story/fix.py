@@ -48,7 +48,11 @@ def build_fix(record: IncidentRecord, run: FixRun | None, cause: StoryCause) -> 
         summary = f"{summary} {fix.approved_by} reported running it."
         fix = fix.updated({"approved_by": "", "approved_at": None})
     elif fix.approved_by:
-        summary = f"{summary} {fix.approved_by} approved it."
+        summary += (
+            f" It was approved by {fix.approved_by}."
+            if record.incident.traits.simulated
+            else f" {fix.approved_by} approved it."
+        )
     earlier = _describe_earlier_fixes(current.before if current else record)
     return fix.updated({"label": fix.label or FIX_LABELS[fix.state], "summary": summary, "earlier": tuple(earlier)})
 

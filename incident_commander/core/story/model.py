@@ -158,8 +158,7 @@ class StoryUpdate(Value):
     """A note that was sent to the responders.
 
     Attributes:
-        by: Who wrote the present text.
-        at: When the update was first posted.
+        by, at: Who first posted the update, and when.
         channel: The stakeholders' channel that also got it, if any.
         public: Whether it was published on the status page.
         next_minutes: How long after it the next update is due, or 0 if none is.
@@ -174,6 +173,7 @@ class StoryUpdate(Value):
     public: bool = False
     next_minutes: int = 0
     corrected_at: UtcDatetime | None = None
+    corrected_by: str = ""
     revision: int = 0
 
 

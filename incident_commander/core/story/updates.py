@@ -12,12 +12,13 @@ NOTE_EVENTS: tuple[EventKind, ...] = ("incident.noted", "note.withdrawn")
 
 
 def list_standing_notes(events: Iterable[Event]) -> list[Event]:
-    """Return the notes and updates that were not withdrawn, oldest first. A correction has its original's time."""
+    """Return the notes and updates that were not withdrawn, oldest first. A correction keeps the time and author."""
     notes: dict[str, Event] = {}
     for event in events:
         key = str(event.payload.get("update") or event.key)
         if event.kind == "incident.noted":
-            notes[key] = event.updated({"occurred_at": notes[key].occurred_at}) if key in notes else event
+            first = notes.get(key, event)
+            notes[key] = event.updated({"occurred_at": first.occurred_at, "actor": first.actor})
         elif event.kind == "note.withdrawn":
             notes.pop(key, None)
     return list(notes.values())
@@ -41,10 +42,8 @@ def compute_next_update_time(incident: Incident, updates: Sequence[StoryUpdate])
 
 
 def _read_update(note: Event) -> StoryUpdate:
-    fields = {name: note.payload[name] for name in ("text", "channel", "public", "next_minutes")}
-    correction = (
-        {"corrected_at": note.recorded_at, "revision": note.payload["corrects"]} if "corrects" in note.payload else {}
-    )
+    fields = {name: value for name, value in note.payload.items() if name != "update"}
+    corrected_at = note.recorded_at if "corrected_by" in fields else None
     return StoryUpdate.model_validate(
-        {"id": note.payload["update"], "by": note.actor, "at": note.occurred_at, **correction, **fields}
+        {"id": note.payload["update"], "by": note.actor, "at": note.occurred_at, "corrected_at": corrected_at, **fields}
     )

@@ -26,18 +26,27 @@ _NOT_COVERED = "Your role does not cover this incident. Ask {by} for the details
 
 
 class Reach(Value):
-    """Whom a message was queued for. Those who were `missed` are unknown, or have only channels that page."""
+    """Whom a message was queued for.
+
+    Attributes:
+        missed: The names that are unknown, or have only channels that page.
+        barred: The people who may not read the incident, and so learn only who wrote to them.
+    """
 
     notified: tuple[str, ...] = ()
     missed: tuple[str, ...] = ()
+    barred: tuple[str, ...] = ()
 
     @property
     def summary(self) -> str:
         """The same in sentences, for the person who wrote the message."""
-        notified, missed = (format_shortened_list(names, MAX_NAMES) for names in (self.notified, self.missed))
+        notified, missed, barred = (
+            format_shortened_list(names, MAX_NAMES) for names in (self.notified, self.missed, self.barred)
+        )
         return join_sentences(
             notified and f"Notifying {notified}.",
             missed and f"No channel can reach {missed} without paging, so tell them yourself.",
+            barred and f"The role of {barred} does not cover this incident, so they do not get the text.",
         )
 
 
@@ -62,11 +71,14 @@ async def notify_people(
     """
     routing, now = notifications.routing, get_utc_now()
     readers, others = select_quiet_channels(routing, channels), list[str]()
-    notified, missed = list[str](), list[str]()
+    notified, missed, barred = list(readers), list[str](), list[str]()
     for name, recipient in _find_recipients(routing, names, by).items():
         own = select_quiet_channels(routing, routing.list_ordinary_channels([recipient])) if recipient else []
-        (notified if own else missed).append(name)
-        (readers if _may_read(routing, recipient, incident) else others).extend(own)
+        names_of_kind, channels_of_kind = (
+            (notified, readers) if _may_read(routing, recipient, incident) else (barred, others)
+        )
+        (names_of_kind if own else missed).append(name)
+        channels_of_kind.extend(own)
     link = build_incident_url(notifications.page, incident.id)
     subject = f"{news}: {format_as_one_line(incident.title, 160)}"
     whole = build_installation_notice(subject, f"{body}\nIncident: {link}", "medium", [*dict.fromkeys(readers)], now)
@@ -86,7 +98,7 @@ async def notify_people(
     for message in (whole.updated(texts), bare):
         if message.deliveries:
             await unit.outbox.add(message.updated({"audience": "stakeholders"}))
-    return Reach(notified=tuple(notified), missed=tuple(missed))
+    return Reach(notified=tuple(notified), missed=tuple(missed), barred=tuple(barred))
 
 
 async def notify_team(
@@ -109,8 +121,11 @@ async def notify_team(
         names += request.recipients if request.state == "waiting" else request.shared_channels
     if not team.lead:
         names += (channel.person for channel in told)
-    shared = (*routing.always, *(channel.name for channel in told if not channel.person))
-    return await notify_people(unit, notifications, record.incident, by, filter(None, names), news, body, shared)
+    shared = select_quiet_channels(routing, (channel.name for channel in told if not channel.person))
+    names += (name for name, recipient in routing.by_name.items() if set(recipient.channels).intersection(shared))
+    return await notify_people(
+        unit, notifications, record.incident, by, filter(None, names), news, body, routing.always
+    )
 
 
 async def list_told_channels(unit: Unit, routing: Routing, incident: Incident) -> list[Channel]:

@@ -2,7 +2,7 @@
 
 from datetime import datetime, timedelta
 
-from incident_commander.core.base import IncidentId
+from incident_commander.core.base import IncidentId, get_utc_now
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import KeyFamily, StoredMoment
@@ -18,12 +18,12 @@ _REMINDERS = KeyFamily("update-due/{}", StoredMoment)
 
 
 async def schedule_reminder(unit: Unit, record: IncidentRecord) -> None:
-    """Note when the latest update has promised the next one. The incident's state is checked at that time."""
+    """Note when the latest update has promised the next one. A time that has passed is not noted again."""
     key, latest = _REMINDERS.of(record.incident.id), next(iter(list_updates(record.events)), None)
     if latest is None or not latest.next_minutes:
         await unit.values.delete(key)
-    else:
-        await unit.values.put(key, StoredMoment(at=latest.at + timedelta(minutes=latest.next_minutes)))
+    elif (due_at := latest.at + timedelta(minutes=latest.next_minutes)) > get_utc_now():
+        await unit.values.put(key, StoredMoment(at=due_at))
 
 
 async def list_due_reminders(unit: Unit, until: datetime) -> list[IncidentId]:

@@ -7,7 +7,7 @@ import secrets
 from collections.abc import Callable
 from datetime import timedelta
 
-from incident_commander.core.base import IncidentId, JsonObject, Value, get_utc_now
+from incident_commander.core.base import IncidentId, Value, get_utc_now
 from incident_commander.core.privacy.masking import mask_json
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
@@ -29,6 +29,7 @@ from .requests import UpdateAsked
 
 REPEATED_WITHIN = timedelta(minutes=1)
 """An identical update within this time is a repeated request, and is not sent again."""
+_CONTENT = {"text", "channel", "public", "next_minutes"}
 
 ExplainUnpublished = Callable[[IncidentRecord], str]
 """Returns why the status page does not show an incident, or an empty string if it does."""
@@ -91,18 +92,15 @@ async def post_update(
             raise NotPossible(
                 "somebody has corrected this update since you opened it; copy your text, and open it again"
             )
-        payload: JsonObject = {
-            "update": update.id,
-            **update.model_dump(include={"text", "channel", "public", "next_minutes"}),
-        }
-        await record_note(unit, incident_id, by, payload | ({"corrects": update.revision} if asked.corrects else {}))
+        stored = _CONTENT | {"corrected_by", "revision"} if asked.corrects else _CONTENT
+        await record_note(unit, incident_id, by, {"update": update.id, **update.model_dump(include=stored)})
         await schedule_reminder(unit, await load_real_record(unit, incident_id))
         await update_postmortem(unit, incident_id)
         news = f"{'Correction' if asked.corrects else 'Update'} from {by}"
         body = f"{update.text}\nThis update is on the status page." if update.public else update.text
-        others = (update.channel, *find_mentioned_names(notifications.routing, update.text))
+        others = _list_further_recipients(record, notifications.routing, update)
         reach = await notify_team(unit, notifications, record, by, others, news, body)
-    return PostedUpdate(update=update, notified=reach.notified, missed=reach.missed)
+    return PostedUpdate(update=update, **dict(reach))
 
 
 async def withdraw_update(
@@ -116,7 +114,15 @@ async def withdraw_update(
         await schedule_reminder(unit, await load_real_record(unit, incident_id))
         await update_postmortem(unit, incident_id)
         body = f"Please disregard the update of {update.at:%H:%M} UTC that began: {format_as_one_line(update.text, 50)}"
-        return await notify_team(unit, notifications, record, by, [update.channel], f"{by} withdrew an update", body)
+        return await notify_team(
+            unit,
+            notifications,
+            record,
+            by,
+            _list_further_recipients(record, notifications.routing, update),
+            f"{by} withdrew an update",
+            body,
+        )
 
 
 def list_stakeholder_channels(routing: Routing) -> list[str]:
@@ -126,17 +132,27 @@ def list_stakeholder_channels(routing: Routing) -> list[str]:
 
 
 def _build_update(record: IncidentRecord, routing: Routing, by: str, asked: UpdateAsked) -> StoryUpdate:
-    written = {"by": by, "text": mask_json(asked.text)}
+    if record.coded_status_reason.successor:
+        raise NotPossible("this incident was merged; post the update on the incident that has its alerts")
     if asked.corrects:
         earlier = _find_update(record, asked.corrects)
-        return earlier.updated({**written, "corrected_at": get_utc_now(), "revision": earlier.revision + 1})
+        return earlier.updated(
+            {
+                "text": mask_json(asked.text),
+                "corrected_by": by,
+                "corrected_at": get_utc_now(),
+                "revision": earlier.revision + 1,
+            }
+        )
     channels = {name.casefold(): name for name in list_stakeholder_channels(routing)}
     if asked.channel and asked.channel.casefold() not in channels:
         known = ", ".join(channels.values()) or "there are none; add one on the On call page"
         raise NotPossible(f"{asked.channel!r} is not one of the shared channels that can get updates ({known})")
     channel = channels.get(asked.channel.casefold(), "")
     audience = {"channel": channel, "public": asked.public, "next_minutes": asked.next_minutes}
-    return StoryUpdate.model_validate({"id": secrets.token_hex(6), "at": get_utc_now(), **written, **audience})
+    return StoryUpdate.model_validate(
+        {"id": secrets.token_hex(6), "at": get_utc_now(), "by": by, "text": mask_json(asked.text), **audience}
+    )
 
 
 def _find_update(record: IncidentRecord, update_id: str) -> StoryUpdate:
@@ -147,12 +163,21 @@ def _find_update(record: IncidentRecord, update_id: str) -> StoryUpdate:
 
 
 def _find_repeated(record: IncidentRecord, new: StoryUpdate) -> StoryUpdate | None:
-    content = {"by", "text", "channel", "public", "next_minutes"}
     for earlier in list_updates(record.events):
         is_recent = earlier.id == new.id if new.corrected_at else new.at - earlier.at < REPEATED_WITHIN
-        if is_recent and earlier.model_dump(include=content) == new.model_dump(include=content):
+        if is_recent and earlier.model_dump(include=_CONTENT) == new.model_dump(include=_CONTENT):
             return earlier
     return None
+
+
+def _list_further_recipients(record: IncidentRecord, routing: Routing, update: StoryUpdate) -> list[str]:
+    """Return an update's channel and author, and whom any of its versions mentions."""
+    versions = (
+        str(note.payload["text"])
+        for note in record.of_kind("incident.noted")
+        if note.payload.get("update") == update.id
+    )
+    return [update.channel, update.by, *find_mentioned_names(routing, "\n".join((*versions, update.text)))]
 
 
 async def _add_tasks(unit: Unit, incident_id: IncidentId, by: str, text: str) -> None:

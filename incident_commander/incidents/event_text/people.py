@@ -34,4 +34,8 @@ def _describe_note(note: Event) -> str:
     if "update" not in note.payload:
         return f"Note by {note.actor}"
     kind = "public update" if note.payload["public"] else "update"
-    return f"Corrected {kind} by {note.actor}" if "corrects" in note.payload else f"{kind.capitalize()} by {note.actor}"
+    return (
+        f"Corrected {kind} by {note.payload['corrected_by']}"
+        if "corrected_by" in note.payload
+        else f"{kind.capitalize()} by {note.actor}"
+    )

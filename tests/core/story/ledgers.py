@@ -246,7 +246,7 @@ class Ledger:
         return self.show()
 
     def post_update(self, key, *, public=False, **fields):
-        """Post an update whose text is unique. If the key is that of an earlier one, pass `corrects`."""
+        """Post an update whose text is unique. If the key is that of an earlier one, pass `corrected_by`."""
         text = f"Text number {len(self.events)} of {key}."
         update = {"update": key, "text": text, "channel": "", "public": public, "next_minutes": 30}
         self.write("incident.noted", update | fields, "Cleo")
@@ -318,7 +318,7 @@ def _coordinate(ledger, pick):
         case "change" if standing:
             update = pick(*standing)
             if pick(True, False):
-                ledger.post_update(update.id, public=update.public, corrects=update.revision + 1)
+                ledger.post_update(update.id, public=update.public, corrected_by="Ben", revision=update.revision + 1)
             else:
                 ledger.withdraw_update(update.id)
         case "role":

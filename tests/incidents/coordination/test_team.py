@@ -83,6 +83,8 @@ async def test_a_merge_keeps_the_call_the_roles_and_the_follow_ups(team):
     assert (await read_story(team))["team"]["call"] == CALL
     assert await read_team(team) == ("Ana", "", {"Ben": "Scribe"})
     assert (await team.ana.get(f"{team.path}/action-items")).json()["action_items"][0]["owner"] == "Ben"
+    for path in ("updates", "action-items"):
+        assert (await team.ben.post(f"/api/incidents/{other}/{path}", json={"text": "Late"})).status_code == 409
 
 
 class RecordingSlack:

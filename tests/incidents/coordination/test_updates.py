@@ -6,6 +6,7 @@ from unittest.mock import patch
 
 import pytest
 
+from incident_commander.incidents.coordination import reminders
 from incident_commander.incidents.coordination.endings import announce_endings
 from incident_commander.incidents.coordination.reminders import send_update_reminders
 from incident_commander.oncall.delivery.batch import combine_notifications
@@ -72,8 +73,17 @@ async def test_a_mention_notifies_that_person_and_reveals_nothing_that_they_may_
 
 
 async def test_a_team_can_be_mentioned_and_an_unknown_name_is_reported(team):
-    posted = await post(team, "@database, @benjamin.")
-    assert (posted["notified"], posted["missed"]) == (["ben", "cleo"], ["@benjamin"])
+    posted = await post(team, "@database, @benjamin, @eve.")
+    assert (posted["notified"], posted["missed"], posted["barred"]) == (["ben", "cleo"], ["@benjamin"], ["eve"])
+
+
+async def test_a_correction_keeps_the_author_and_reaches_whom_the_first_text_mentioned(team):
+    key = (await post(team, "@cleo, all cards fail."))["update"]["id"]
+    corrected = (await team.ben.post(f"{team.path}/updates", json={"text": "Some fail.", "corrects": key})).json()
+    assert corrected["notified"] == ["ana", "cleo"]
+    (update,) = (await read_story(team))["updates"]
+    assert (update["by"], update["corrected_by"], update["text"]) == ("Ana", "Ben", "Some fail.")
+    assert "cleo" in (await team.ben.delete(f"{team.path}/updates/{key}")).json()["notified"]
 
 
 async def test_only_a_previewed_text_of_a_responder_reaches_the_status_page(team):
@@ -130,6 +140,10 @@ async def test_the_lead_is_reminded_once_when_the_next_update_is_due(team):
     await team.ben.post(f"{team.path}/updates", json={"text": "Cards fail.", "next_minutes": 15})
     assert await remind(team, 14) == []
     assert len(await remind(team, 16)) == len(await remind(team, 60)) == 1
+    (update,) = (await read_story(team))["updates"]
+    with patch.object(reminders, "get_utc_now", lambda: datetime.now(UTC) + timedelta(minutes=60)):
+        await post(team, "Some cards fail.", corrects=update["id"])
+    assert len(await remind(team, 61)) == 1
 
 
 @pytest.mark.parametrize("change", ["ended", "milder", "withdrawn", "no reminder"])
@@ -179,6 +193,10 @@ async def test_the_team_and_the_stakeholders_hear_once_of_the_end_and_of_a_reope
             sent.line for sent in await list_messages(team, name) if sent.subject.startswith(("Resolved", "Reopened"))
         ]
 
+    await team.ana.post(f"{team.path}/release", json={})
+    await team.ana.post(f"{team.path}/roles", json={"person": "Ana", "role": "Lead"})
+    with patch.object(team.commander.database, "now", lambda: datetime.now(UTC) + timedelta(minutes=1)):
+        await team.commander.notifications.watcher.look()
     await team.ana.post(f"{team.path}/roles", json={"person": "cleo", "role": "Communications"})
     await post(team, "Cards fail.", channel="executives")
     assert await list_news("executives") == []

@@ -28,8 +28,11 @@ log = logging.getLogger(__name__)
 PATH = "/ops"
 MAX_WAIT_SECONDS = 3600
 """The maximum time for which an open page waits for the incident response to start."""
-_SHOW_DEMO = "setTimeout(() => document.getElementById('demo-incident')?.scrollIntoView({block: 'nearest'}), 500)"
-"""The script that scrolls to the demo panel. The panel appears with the next live update."""
+_SHOW_DEMO = (
+    "(document.body.dataset.startedDemo = true) && "
+    "setTimeout(() => document.getElementById('demo-incident')?.scrollIntoView({block: 'nearest'}), 500)"
+)
+"""The script that scrolls to the demo panel, and keeps it visible. The panel appears with the next live update."""
 
 
 class _Live(OpsView):

@@ -29,7 +29,7 @@ def render_team_line() -> rx.Component:
     call = rx.cond(shown.call_url != "", join, rx.cond(shown.call != "", rx.el.span("Call: ", shown.call)))
     changes = rx.fragment(
         render_colleagues_button("Assign a role", "role", "link-button"),
-        rx.cond(shown.call == "", render_call_button("Add a call", "link-button")),
+        rx.cond(shown.call == "", render_call_button("Link to the call", "link-button")),
     )
     return rx.cond(
         shown.team != "", rx.el.p(rx.el.span(shown.team), call, rx.cond(IS_OPEN & MAY_RESPOND, changes), id="team")

@@ -97,8 +97,8 @@ def render_update_dialogs() -> rx.Component:
     """Render the dialogs for updates."""
     shown = LiveState.coordination
     quiet = (
-        "It is sent to the responders and to anybody whom you mention with @, without paging them. Everybody who can "
-        "open this incident can read it."
+        "It is sent to the responders, to the incident's chat channels, and to anybody whom you mention with @. Nobody "
+        "is paged. Everybody who can open this incident can read it."
     )
     corrected = rx.fragment(
         render_prefilled_field("corrects"),

@@ -212,7 +212,7 @@ def render_command_dialogs() -> rx.Component:
             render_colleague_field(),
             render_text_field("Message (optional)", "reason", max_length=300),
             render_muted_text(
-                "The person is paged immediately with the story so far, and becomes the lead when they acknowledge. "
+                "The person is paged immediately with a summary, and becomes the lead when they acknowledge. "
                 "Until then, the incident escalates."
             ),
         ),

@@ -104,7 +104,11 @@ def build_coordination_view(
 
 def _build_update_row(update: StoryUpdate) -> UpdateRow:
     audiences = ("responders", update.channel, "the status page" if update.public else "")
-    corrected = f", corrected on {format_day_and_time(update.corrected_at)}" if update.corrected_at else ""
+    corrected = (
+        f", corrected by {update.corrected_by} on {format_day_and_time(update.corrected_at)}"
+        if update.corrected_at
+        else ""
+    )
     return UpdateRow(
         id=update.id,
         heading=f"{update.by}, {format_day_and_time(update.at)}{corrected}",
