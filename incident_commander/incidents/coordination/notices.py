@@ -147,7 +147,8 @@ def select_quiet_channels(routing: Routing, names: Iterable[str]) -> list[str]:
 def find_mentioned_names(routing: Routing, text: str) -> Iterator[str]:
     """Yield whom a text mentions. A team or a schedule stands for its people, and an unknown name keeps its `@`."""
     known = (*list_responder_names(routing), *(account.name for account in routing.directory.accounts()))
-    longest_first = sorted(known, key=len, reverse=True)  # A name can have spaces.
+    # A name can have spaces, so the longest one that follows the `@` is meant.
+    longest_first = sorted((name for name in known if f"@{name}".casefold() in text.casefold()), key=len, reverse=True)
     for mention in _MENTION.finditer(text):
         rest = text[mention.start(1) :]
         name = next((name for name in longest_first if _starts_with_name(rest, name)), mention[1])

@@ -191,7 +191,7 @@ def build_coordination_message(incident: Incident, story: Story, event: Event, p
     parts = textwrap.wrap(words, FIELD_CHARACTERS, replace_whitespace=False, break_on_hyphens=False)
     blocks: list[JsonValue] = [
         _link(page, incident.id, incident.title, incident.severity),
-        *map(_plain_section, parts),
+        *(dict[str, JsonValue](type="section", text=_plain(part)) for part in parts),
         *_list_team_sections(story),
     ]
     if event.kind == "incident.noted" and not event.payload["public"]:
@@ -411,10 +411,6 @@ def _plain(written: str) -> JsonObject:
 
 def _build_bounded_field(written: str) -> JsonObject:
     return _plain(escape_slack_text(written)[:FIELD_CHARACTERS])
-
-
-def _plain_section(written: str) -> JsonValue:
-    return {"type": "section", "text": _plain(written)}
 
 
 def _section(written: str) -> JsonValue:
