@@ -37,7 +37,6 @@ LIMITS = {
     "incidents.learning.memory.MAX_REMEMBERED_INCIDENTS": FEW,
     "oncall.decisions.watcher.RECENT_INCIDENTS": FEW,
     "incidents.impact.assessor._OVERLAPPING": FEW,
-    "web.views.dashboard.loading.AGENT_RUNS": FEW,
     "web.views.pages.loading.AGENT_RUNS": FEW,
     "incidents.impact.totals.MAX_LISTED_INCIDENTS": 2,
     "web.views.insights.listing.MAX_INCIDENTS_PER_PAGE": 4,

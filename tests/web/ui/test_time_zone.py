@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
@@ -99,7 +100,9 @@ async def test_an_action_and_the_tasks_that_it_starts_run_in_utc(team):
 
 def test_only_the_pages_know_the_readers_zone():
     package = REPOSITORY / "incident_commander"
-    users = (each for each in package.rglob("*.py") if "reader_zone import" in each.read_text("utf-8"))
+    # Looking up a zone that a request names does not involve the reader's zone.
+    uses_readers_zone = re.compile(r"reader_zone import (?!(?:find|parse)_time_zone\n)")
+    users = (each for each in package.rglob("*.py") if uses_readers_zone.search(each.read_text("utf-8")))
     assert {each.relative_to(package).parts[:2] for each in users} == {("web", "ui"), ("web", "views")}
 
 
