@@ -159,6 +159,7 @@ def publish(page, text, notice, look=lambda: None):
 
 def hand_over(outage, ana, ben):
     press(ana, "More", "Hand over").get_by_label("To").select_option("Ben")
+    press(ana).get_by_label("Message").fill("Do not restart the gateway.")
     press(ana, "Hand over")
     page = outage.wait_for_message("Ben", "handed over to Ben")
     assert all(told in page for told in ("rejects our certificate", "gateway", "Cleo (Communications)", CALL))
@@ -169,6 +170,7 @@ def hand_over(outage, ana, ben):
 
 def join_late(outage, dan, axe):
     expect(dan.locator("#team")).to_contain_text("Lead: Ben. Responders: Cleo (Communications).")
+    expect(dan.locator("#cause")).to_contain_text("Handover from Ana: Do not restart the gateway.")
     updates = dan.locator("#latest-updates")
     expect(updates.locator(".update-text")).to_have_text([PUBLIC, re.compile(re.escape(INTERNAL))])
     expect(updates).to_contain_text("The next update is due at")

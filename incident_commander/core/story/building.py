@@ -8,6 +8,7 @@ from ..llm.opinion import ModelOpinion
 from ..record import IncidentRecord
 from ..texts.model_texts import prepare_opinion_for_message
 from ..times import START_KINDS, compute_incident_times, is_being_measured
+from ..utilities.grouping import deduplicate_by_key
 from .cause import build_cause
 from .fix import build_fix
 from .fix_purpose import describe_fix_for_other_cause
@@ -15,7 +16,7 @@ from .fix_run import find_newest_run
 from .model import Story
 from .next_step import choose_group, choose_next_step
 from .team import TEAM_EVENTS, build_team
-from .updates import compute_next_update_time, list_updates, select_latest_updates
+from .updates import compute_next_update_time, list_updates
 
 STORY_EVENTS: tuple[EventKind, ...] = (
     "incident.status_changed", "round.opened", "stage.finished",
@@ -61,6 +62,6 @@ def _build(whole: IncidentRecord, restate: Callable[[ModelOpinion], ModelOpinion
         fix=fix,
         next_step=choose_next_step(record, cause, fix),
         team=build_team(record),
-        updates=select_latest_updates(updates),
+        updates=tuple(deduplicate_by_key(updates, lambda update: update.public)),
         next_update_at=compute_next_update_time(incident, updates),
     )

@@ -5,7 +5,6 @@ from datetime import datetime, timedelta
 
 from ..event import Event, EventKind
 from ..incident import Incident
-from ..utilities.grouping import deduplicate_by_key
 from .model import StoryUpdate
 
 NOTE_EVENTS: tuple[EventKind, ...] = ("incident.noted", "note.withdrawn")
@@ -27,11 +26,6 @@ def list_standing_notes(events: Iterable[Event]) -> list[Event]:
 def list_updates(events: Iterable[Event]) -> list[StoryUpdate]:
     """Return the updates that were not withdrawn, newest first."""
     return [_read_update(note) for note in reversed(list_standing_notes(events)) if "update" in note.payload]
-
-
-def select_latest_updates(updates: Sequence[StoryUpdate]) -> tuple[StoryUpdate, ...]:
-    """Return the latest internal and the latest public update, because one for customers says less."""
-    return tuple(deduplicate_by_key(updates, lambda update: update.public))
 
 
 def compute_next_update_time(incident: Incident, updates: Sequence[StoryUpdate]) -> datetime | None:

@@ -5,7 +5,6 @@ from incident_commander.core.story import FixState, StoryCause, build_message_st
 from incident_commander.core.texts.fault_texts import format_fault_phrase
 from incident_commander.core.texts.wording import add_full_stop, join_sentences
 
-_INVESTIGATING = "We are investigating."
 _PROGRESS: dict[FixState, str] = {
     "blocked": "We are looking for a fix.",
     "approve": "A fix is waiting for approval.",
@@ -22,7 +21,7 @@ _PROGRESS: dict[FixState, str] = {
 def draft_update(record: IncidentRecord) -> str:
     """Return what is broken, why, and how far the fix is, for people who have not followed the incident."""
     story = build_message_story(record, may_quote=False)
-    progress = "The incident has ended." if story.is_over else _PROGRESS.get(story.fix.state, _INVESTIGATING)
+    progress = "The incident has ended." if story.is_over else _PROGRESS.get(story.fix.state, "We are investigating.")
     began = f"It began at {record.began_at:%H:%M} UTC."
     return join_sentences(add_full_stop(story.problem), began, _describe_cause(story.cause), progress)
 

@@ -43,8 +43,8 @@ async def add_follow_up(
 
 async def save_follow_up(unit: Unit, record: IncidentRecord, by: str, item: SavedItem) -> None:
     """Add a follow-up, or change the one with the same text. Raises NotPossible if the incident has too many."""
-    if record.coded_status_reason.successor:
-        raise NotPossible("this incident was merged; its follow-ups are on the incident that has its alerts")
+    if successor := record.coded_status_reason.successor:
+        raise NotPossible(f"this incident was merged into {successor}, which now has its follow-ups")
     saved = list_saved_items(record)
     if item.id not in saved and len(saved) >= MAX_SAVED_ITEMS:
         raise NotPossible(f"this incident already has {MAX_SAVED_ITEMS} follow-ups, which is the limit")

@@ -22,7 +22,6 @@ from ..people.responders import list_responder_names
 
 MAX_NAMES = 6
 _MENTION = re.compile(r"(?<![\w.@/])@(\w[\w.-]*\w|\w)")
-_NOT_COVERED = "Your role does not cover this incident. Ask {by} for the details, or ask an admin for access."
 
 
 class Reach(Value):
@@ -90,7 +89,7 @@ async def notify_people(
     }
     bare = build_installation_notice(
         f"{by or 'Incident Commander'} wrote to you about an incident",
-        _NOT_COVERED.format(by=by or "its responders"),
+        f"Your role does not cover it. Ask {by or 'its responders'} for the details, or ask an admin for access.",
         "medium",
         others,
         now,

@@ -13,7 +13,6 @@ from incident_commander.oncall.service import Notifications
 
 from .notices import notify_people
 
-LOOK_SECONDS = 10.0
 _REMINDERS = KeyFamily("update-due/{}", StoredMoment)
 
 

@@ -132,8 +132,8 @@ def list_stakeholder_channels(routing: Routing) -> list[str]:
 
 
 def _build_update(record: IncidentRecord, routing: Routing, by: str, asked: UpdateAsked) -> StoryUpdate:
-    if record.coded_status_reason.successor:
-        raise NotPossible("this incident was merged; post the update on the incident that has its alerts")
+    if successor := record.coded_status_reason.successor:
+        raise NotPossible(f"this incident was merged into {successor}; post the update there")
     if asked.corrects:
         earlier = _find_update(record, asked.corrects)
         return earlier.updated(

@@ -11,9 +11,10 @@ people.cleo = { notify = "json://127.0.0.1:9/cleo", account = "Cleo de Vries" }
 people.eve = { notify = "json://127.0.0.1:9/eve", account = "Eve" }
 people.pat.notify = "pagerduty://key@token"
 channels.executives = "json://127.0.0.1:9/executives"
+channels.room = "json://127.0.0.1:9/room"
 channels.pager = "pagerduty://key@token"
 teams.database = ["ben", "cleo"]
-routes = [{ notify = "ana" }]
+routes = [{ notify = ["ana", "room"] }]
 """
 STATUS = """
 title = "Acme"

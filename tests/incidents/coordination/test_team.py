@@ -5,6 +5,7 @@ import json
 import pytest
 
 from incident_commander.core.story import StoryTeam
+from incident_commander.incidents.coordination.endings import announce_endings
 from incident_commander.incidents.slack.coordination import post_coordination
 from incident_commander.oncall.channels.slack import Posted, SlackRefused
 from tests.web.api.served import webhook
@@ -79,7 +80,10 @@ async def test_a_merge_keeps_the_call_the_roles_and_the_follow_ups(team):
     await team.ben.post(f"/api/incidents/{other}/call", json={"link": CALL})
     await team.ben.post(f"/api/incidents/{other}/roles", json={"person": "Ben", "role": "Scribe"})
     await team.ben.post(f"/api/incidents/{other}/action-items", json={"text": "Add an index", "owner": "Ben"})
+    await announce_endings(team.commander.database, team.commander.notifications)
     (await team.operator.post(f"{team.path}/merge", json={"incident_id": other, "reason": "Same."})).raise_for_status()
+    await announce_endings(team.commander.database, team.commander.notifications)
+    assert (await list_messages(team, "ben"))[-1].link.endswith(team.id)
     assert (await read_story(team))["team"]["call"] == CALL
     assert await read_team(team) == ("Ana", "", {"Ben": "Scribe"})
     assert (await team.ana.get(f"{team.path}/action-items")).json()["action_items"][0]["owner"] == "Ben"

@@ -49,7 +49,7 @@ async def test_an_update_reaches_the_responders_and_a_chosen_channel_on_their_qu
     assert not any(delivery.pages or "(2)" in delivery.channel for delivery in message.deliveries)
     assert not await list_messages(team, "pat")
     refused = await team.ana.post(f"{team.path}/updates", json={"text": "Hello", "channel": "pager"})
-    assert (refused.status_code, "(executives)" in refused.text) == (409, True)
+    assert (refused.status_code, "(executives, room)" in refused.text) == (409, True)
 
 
 async def test_a_repeated_request_is_sent_once_and_two_updates_are_both_sent(team):
@@ -204,5 +204,5 @@ async def test_the_team_and_the_stakeholders_hear_once_of_the_end_and_of_a_reope
     assert await list_news("executives") == await list_news("cleo") == ["Resolved by Ben. We renewed it."]
     assert await list_news("ana") == []  # Paging tells her.
     await team.ben.post(f"{team.path}/reopen", json={"reason": "It is back."})
-    for name in ("executives", "cleo", "ana"):
+    for name in ("executives", "cleo", "ana", "room"):
         assert "It is back." in (await list_news(name))[-1]

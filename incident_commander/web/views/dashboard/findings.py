@@ -182,7 +182,7 @@ def _communication(record: IncidentRecord, _story: Story) -> AgentFinding | None
         return AgentFinding("The last update could not be delivered.", "failed")
     if record.incident.traits.simulated:
         return AgentFinding("Added an update to the timeline.")
-    return AgentFinding("Nobody was notified of the last update.", "incomplete", "Not sent", setup="notifications")
+    return AgentFinding("Nobody was notified of the last change.", "incomplete", "Not sent", setup="notifications")
 
 
 def _runs(name: AgentName, record: IncidentRecord) -> list[AgentRun]:

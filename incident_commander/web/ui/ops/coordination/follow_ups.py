@@ -82,7 +82,7 @@ def _render_follow_up(item: FollowUpRow) -> rx.Component:
             "Assign", "assign-follow-up", "quiet-button", text=item.text, owner=item.owner, due=item.due
         ),
         render_command_button("Mark done", "mark-follow-up", item=item.id, state="done"),
-        rx.cond(item.is_removable, render_command_button("Remove", "mark-follow-up", item=item.id, state="removed")),
+        rx.cond(item.is_saved, render_command_button("Remove", "mark-follow-up", item=item.id, state="removed")),
         rx.cond(item.url == "", create),
     )
     return rx.el.li(

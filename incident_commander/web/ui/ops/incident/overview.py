@@ -31,7 +31,9 @@ def render_overview_tab() -> rx.Component:
     rest = rx.el.div(
         _render_plot(),
         render_responders_panel(),
-        rx.cond(LiveState.coordination.has_saved_follow_ups, render_follow_ups_panel()),
+        rx.cond(
+            rx.Var.create(LiveState.coordination.follow_ups).pluck("is_saved").contains(True), render_follow_ups_panel()
+        ),
         render_withheld_pages(),
         render_firing_alerts(),
         _render_affected_services(),

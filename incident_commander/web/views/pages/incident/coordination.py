@@ -40,7 +40,13 @@ class UpdateRow(Value):
 
 
 class FollowUpRow(Value):
-    """An open follow-up. `due` is in ISO 8601, and `terms` has the owner and the date in words."""
+    """An open follow-up.
+
+    Attributes:
+        due: The date in ISO 8601.
+        terms: The owner and the date in words.
+        is_saved: Whether a person has added or assigned it, so that it is more than a line of the postmortem.
+    """
 
     id: str
     text: Verbatim
@@ -48,7 +54,7 @@ class FollowUpRow(Value):
     owner: Verbatim
     due: str
     terms: Verbatim
-    is_removable: bool
+    is_saved: bool
 
 
 class CoordinationView(Value):
@@ -74,7 +80,6 @@ class CoordinationView(Value):
     channels: Annotated[tuple[str, ...], VERBATIM] = ()
     channel: Verbatim = ""
     follow_ups: tuple[FollowUpRow, ...] = ()
-    has_saved_follow_ups: bool = False
 
 
 def build_coordination_view(
@@ -97,8 +102,7 @@ def build_coordination_view(
         not_public=explain_unpublished(status, record),
         channels=tuple(channels),
         channel=next((update.channel for update in updates[:1] if update.channel in channels), ""),
-        follow_ups=tuple(_build_follow_up_row(item, today, is_removable=item.id in saved) for item in items),
-        has_saved_follow_ups=any(item.id in saved for item in items),
+        follow_ups=tuple(_build_follow_up_row(item, today, is_saved=item.id in saved) for item in items),
     )
 
 
@@ -125,7 +129,7 @@ def _describe_next_update(due_at: datetime | None, now: datetime) -> str:
     return f"The next update {'is' if now < due_at else 'was'} due at {due_at:%H:%M} UTC."
 
 
-def _build_follow_up_row(item: ActionItem, today: date, *, is_removable: bool) -> FollowUpRow:
+def _build_follow_up_row(item: ActionItem, today: date, *, is_saved: bool) -> FollowUpRow:
     return FollowUpRow(
         id=item.id,
         text=item.text,
@@ -133,5 +137,5 @@ def _build_follow_up_row(item: ActionItem, today: date, *, is_removable: bool) -
         owner=item.owner,
         due=item.due.isoformat() if item.due else "",
         terms=describe_owner_and_date(item.owner, item.due, today),
-        is_removable=is_removable,
+        is_saved=is_saved,
     )

@@ -25,7 +25,7 @@ from incident_commander.web.views.incident.learning import ConfirmButton, build_
 from incident_commander.web.views.local_times import BY_MODEL, VERBATIM, Verbatim, localise_model_text_times
 
 from .data import IncidentData
-from .responders import describe_declarations
+from .responders import list_briefings
 
 MAX_SYMPTOM_CHARACTERS = 160
 """Three lines on a phone. The list of alerts has the whole text."""
@@ -62,8 +62,8 @@ class IncidentOverview(Value):
     Attributes:
         warning: Why the displayed state of the incident may be misleading.
         assignment: A handover or an acknowledgement that is not complete.
-        declarations: Each person who declared the incident, with what they wrote.
-        note: The newest note or handover message that is not an update, with its author.
+        declarations: Each person who declared the incident, with what they wrote, and the last handover's message.
+        note: The newest note that is not an update, with its author.
         links: The alerts' runbook and dashboards.
     """
 
@@ -81,9 +81,10 @@ class IncidentOverview(Value):
 def build_incident_overview(data: IncidentData, story: Story) -> IncidentOverview:
     """Return the Overview tab for an incident's story."""
     record = data.record
+    note = next((note for note in reversed(record.of_kind("incident.noted")) if "update" not in note.payload), None)
     overview = IncidentOverview(
         cause=_build_headline(record, story.cause),
-        note=_quote_latest_note(record),
+        note=f"Note by {note.actor}: {text.format_as_one_line(str(note.payload['text']), 400)}" if note else "",
     )
     if risk := record.incident.risk:
         began = f"The risk was assessed on {format_day_and_time(risk.at)}."
@@ -93,7 +94,7 @@ def build_incident_overview(data: IncidentData, story: Story) -> IncidentOvervie
         {
             "warning": _warn_of_misleading_state(data),
             "assignment": describe_assignment(record),
-            "declarations": describe_declarations(data.alerts),
+            "declarations": list_briefings(record, data.alerts),
             "began": _describe_start(record),
             "affected": _list_affected_services(data),
             "checked": format_day_and_time(checked_at) if checked_at else "",
@@ -105,14 +106,6 @@ def build_incident_overview(data: IncidentData, story: Story) -> IncidentOvervie
 def describe_symptom(data: IncidentData) -> str:
     """Say what is broken, in the words of the most severe alert, and how many customers it affects."""
     return text.join_sentences(_quote_alert(data), _describe_impact(data.record))
-
-
-def _quote_latest_note(record: IncidentRecord) -> str:
-    for event in reversed(record.of_kind("incident.noted", "incident.handed_over")):
-        if "update" not in event.payload and (words := event.payload.get("text") or event.payload.get("reason")):
-            kind = "Note" if event.kind == "incident.noted" else "Handover note"
-            return f"{kind} by {event.actor}: {text.format_as_one_line(str(words), 400)}"
-    return ""
 
 
 def _quote_alert(data: IncidentData) -> str:

@@ -45,13 +45,15 @@ def build_responders_view(record: IncidentRecord, routing: Routing, *, is_signed
     )
 
 
-def describe_declarations(alerts: Sequence[Alert]) -> tuple[str, ...]:
-    """Return a line for each declaration among an incident's alerts, with its author and its description."""
-    return tuple(
-        f"Declared by {each.annotations[DECLARED_BY]}: {each.annotations.get('description') or each.name}"
-        for each in alerts
-        if each.is_declared
+def list_briefings(record: IncidentRecord, alerts: Sequence[Alert]) -> tuple[str, ...]:
+    """Return what people wrote when they declared an incident, and when it was last handed over."""
+    declarations = (
+        f"Declared by {alert.annotations[DECLARED_BY]}: {alert.annotations.get('description') or alert.name}"
+        for alert in alerts
+        if alert.is_declared
     )
+    handovers = [event for event in record.of_kind("incident.handed_over")[-1:] if event.payload.get("reason")]
+    return (*declarations, *(f"Handover from {event.actor}: {event.payload['reason']}" for event in handovers))
 
 
 def _row(request: ResponderRequest, *, has_ended: bool) -> ResponderRow:
