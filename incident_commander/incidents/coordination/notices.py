@@ -44,7 +44,7 @@ class Reach(Value):
         )
         return join_sentences(
             notified and f"Notifying {notified}.",
-            missed and f"No channel can reach {missed} without paging, so tell them yourself.",
+            missed and f"Tell {missed} yourself, because no channel was found that reaches them without paging.",
             barred and f"The role of {barred} does not cover this incident, so they do not get the text.",
         )
 
@@ -73,20 +73,21 @@ async def notify_people(
     notified, missed, barred = list(readers), list[str](), list[str]()
     for name, recipient in _find_recipients(routing, names, by).items():
         own = select_quiet_channels(routing, routing.list_ordinary_channels([recipient])) if recipient else []
-        names_of_kind, channels_of_kind = (
-            (notified, readers) if _may_read(routing, recipient, incident) else (barred, others)
-        )
-        (names_of_kind if own else missed).append(name)
-        channels_of_kind.extend(own)
+        if not own:
+            missed.append(name)
+        elif _may_read(routing, recipient, incident):
+            notified.append(name)
+            readers += own
+        else:
+            barred.append(name)
+            others += own
     link = build_incident_url(notifications.page, incident.id)
     subject = f"{news}: {format_as_one_line(incident.title, 160)}"
-    whole = build_installation_notice(subject, f"{body}\nIncident: {link}", "medium", [*dict.fromkeys(readers)], now)
-    texts = {
-        "line": body,
-        "link": link,
-        "note": format_as_one_line(body, MAX_NOTE_CHARACTERS),
-        "timeline_body": link,
-    }
+    whole = build_installation_notice(
+        subject, f"{body}\nIncident: {link}", "medium", [*dict.fromkeys(readers)], now
+    ).updated(
+        {"line": body, "link": link, "note": format_as_one_line(body, MAX_NOTE_CHARACTERS), "timeline_body": link}
+    )
     bare = build_installation_notice(
         f"{by or 'Incident Commander'} wrote to you about an incident",
         f"Your role does not cover it. Ask {by or 'its responders'} for the details, or ask an admin for access.",
@@ -94,7 +95,7 @@ async def notify_people(
         others,
         now,
     )
-    for message in (whole.updated(texts), bare):
+    for message in (whole, bare):
         if message.deliveries:
             await unit.outbox.add(message.updated({"audience": "stakeholders"}))
     return Reach(notified=tuple(notified), missed=tuple(missed), barred=tuple(barred))

@@ -162,7 +162,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
             shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)
         ),
         every(
-            TIDY_SECONDS,
+            notices.LOOK_SECONDS,
             partial(reminders.send_update_reminders, commander.database, commander.notifications),
             outside_storms(partial(endings.announce_endings, commander.database, commander.notifications)),
         ),
