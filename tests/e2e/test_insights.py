@@ -64,7 +64,7 @@ def test_a_team_lead_gets_from_a_figure_to_its_incidents_and_closes_a_follow_up(
     page.get_by_role("link", name="Back to all figures").click()
 
     press(page, "Mark done")
-    expect(page.locator("#follow-ups")).to_contain_text("no open action items")
+    expect(page.locator("#follow-ups")).to_contain_text("no open follow-ups")
     press(page, "Undo")
     expect(page.locator("#done-follow-ups")).to_have_count(0)
     press(page, "Mark done")

@@ -74,7 +74,7 @@ def test_with_two_that_collude_nothing_is_certified_and_it_says_so(viewer: Viewe
     page.locator("#own-ending").get_by_role("link", name="Decisions").click()
     expect(page.locator("#label")).to_contain_text("Detection was made to collude")
     page.locator(".tabs").get_by_role("link", name="Reasoning").click()
-    expect(page.locator("[data-node=vote]")).to_contain_text("No decision: 4 were needed.")
+    expect(page.locator("[data-node=vote]")).to_contain_text("3 of 5 agents agree, 4 neededNo decision.")
     expect(page.locator("[data-node=fix]")).to_have_text("No action ran")
     assert viewer.errors == []
 

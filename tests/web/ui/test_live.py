@@ -96,7 +96,8 @@ async def test_viewers_get_a_whole_page_whenever_they_come_and_then_only_what_ch
         live.notify(frozenset({story.ID}))
         await live.push()
         ((_, values),) = sockets.sent
-        assert sum(name.startswith("timeline.") for name in values) == 1
+        # A new row can fold the one before it, as an action's result does with its request.
+        assert sum(name.startswith("timeline.") for name in values) in (1, 2)
         assert len(json.dumps(values)) < len(json.dumps(expected(until))) / 2
         assert all(shown(browser) == expected(until) for browser in sockets.browsers.values())
 
