@@ -28,23 +28,26 @@ class Reach(Value):
     """Whom a message was queued for.
 
     Attributes:
-        missed: The names that are unknown, or have only channels that page.
+        missed: The people who have no channel, or only channels that page.
+        unknown: The mentions that match nobody.
         barred: The people who may not read the incident, and so learn only who wrote to them.
     """
 
     notified: tuple[str, ...] = ()
     missed: tuple[str, ...] = ()
+    unknown: tuple[str, ...] = ()
     barred: tuple[str, ...] = ()
 
     @property
     def summary(self) -> str:
         """The same in sentences, for the person who wrote the message."""
-        notified, missed, barred = (
-            format_shortened_list(names, MAX_NAMES) for names in (self.notified, self.missed, self.barred)
+        notified, missed, unknown, barred = (
+            format_shortened_list(names, MAX_NAMES) for names in (self.notified, self.missed, self.unknown, self.barred)
         )
         return join_sentences(
             notified and f"Notifying {notified}.",
-            missed and f"Tell {missed} yourself, because no channel was found that reaches them without paging.",
+            missed and f"Tell {missed} yourself, because none of their channels can get a message without paging.",
+            unknown and f"Nobody is named {unknown}, so check the spelling.",
             barred and f"The role of {barred} does not cover this incident, so they do not get the text.",
         )
 
@@ -98,7 +101,12 @@ async def notify_people(
     for message in (whole, bare):
         if message.deliveries:
             await unit.outbox.add(message.updated({"audience": "stakeholders"}))
-    return Reach(notified=tuple(notified), missed=tuple(missed), barred=tuple(barred))
+    return Reach(
+        notified=tuple(notified),
+        missed=tuple(name for name in missed if not name.startswith("@")),
+        unknown=tuple(name for name in missed if name.startswith("@")),
+        barred=tuple(barred),
+    )
 
 
 async def notify_team(
@@ -152,7 +160,7 @@ def find_mentioned_names(routing: Routing, text: str) -> Iterator[str]:
     for mention in _MENTION.finditer(text):
         rest = text[mention.start(1) :]
         name = next((name for name in longest_first if _starts_with_name(rest, name)), mention[1])
-        if person := routing.directory.anybody(name):
+        if person := routing.directory.anybody(name) or routing.directory.account_of(name):
             yield person.name
         else:
             yield from routing.resolve_chosen_name(name, get_utc_now()) or [f"@{name}"]

@@ -74,7 +74,7 @@ async def test_a_mention_notifies_that_person_and_reveals_nothing_that_they_may_
 
 async def test_a_team_can_be_mentioned_and_an_unknown_name_is_reported(team):
     posted = await post(team, "@database, @benjamin, @eve.")
-    assert (posted["notified"], posted["missed"], posted["barred"]) == (["ben", "cleo"], ["@benjamin"], ["eve"])
+    assert (posted["notified"], posted["unknown"], posted["barred"]) == (["ben", "cleo"], ["@benjamin"], ["eve"])
 
 
 async def test_a_correction_keeps_the_author_and_reaches_whom_the_first_text_mentioned(team):

@@ -23,14 +23,14 @@ from .firing import render_firing_alerts
 from .fix_card import render_fix_card
 from .learning import render_cause_controls
 from .people import IS_REAL, IS_STORED, MAY_RESPOND, add_note, render_icon_label, render_update_button
-from .responders import render_responders_panel
+from .responders import VIEWER_IS_ASKED, render_responders_panel
 
 
 def render_overview_tab() -> rx.Component:
-    """Render the first screen of an incident. On a phone, the parts appear in this order."""
+    """Render the first screen of an incident. Somebody who is asked to help sees that request first."""
     rest = rx.el.div(
         _render_plot(),
-        render_responders_panel(),
+        rx.cond(~VIEWER_IS_ASKED, render_responders_panel()),
         rx.cond(
             rx.Var.create(LiveState.coordination.follow_ups).pluck("is_saved").contains(True), render_follow_ups_panel()
         ),
@@ -42,7 +42,7 @@ def render_overview_tab() -> rx.Component:
         class_name="column",
     )
     overview = rx.el.div(_render_cause(), render_fix_card(), rest, class_name="incident-overview")
-    return rx.fragment(render_updates_panel(), overview)
+    return rx.fragment(rx.cond(VIEWER_IS_ASKED, render_responders_panel()), render_updates_panel(), overview)
 
 
 def _render_cause() -> rx.Component:
