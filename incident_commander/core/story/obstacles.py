@@ -96,7 +96,7 @@ def read_status_reason(event: Event) -> str:
 
 
 def _find_rejection(record: IncidentRecord, plan: Plan, obstacles: Sequence[_Obstacle]) -> StoryFix | None:
-    """Return what is told in place of a fix that a person denied, or whose cause a person ruled out."""
+    """Return what is shown in place of a fix that a person denied, or whose cause a person ruled out."""
     rejected = StoryFix(state="blocked", summary="The proposed fix will not run.", is_rejected=True)
     for denial in reversed(obstacles):
         if denial.answer == "denied" and denial.plan and has_all_steps_of(plan, denial.plan):

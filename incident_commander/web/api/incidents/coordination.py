@@ -50,7 +50,7 @@ def build_coordination_router(services: ApiServices) -> JsonBodyRouter:
             return await unit.incidents.get(IncidentId(incident_id))
 
     @router.get("/updates", summary="List the updates, with drafts for the next one")
-    async def listed(incident_id: IncidentKey) -> UpdateList:
+    async def read_updates(incident_id: IncidentKey) -> UpdateList:
         record = await load_record(database, IncidentId(incident_id))
         public_draft = draft_for_status_page(operations.status_file, record)
         return UpdateList(updates=list_updates(record.events), draft=draft_update(record), public_draft=public_draft)
