@@ -6,7 +6,7 @@ import contextlib
 import os
 import signal
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 
 from ..collectors.services import collect_services
 from ..errors import CommandFailed, Refused, require_permit
@@ -59,16 +59,33 @@ def plan_stop(policy: Policy, state: Json, request: Json) -> Callable[[], tuple[
 
 
 def _resume_at_exit(handle: int) -> None:
-    """Start a process that resumes another one when this one ends, even if this one is killed."""
+    """Start a process that resumes another one when this one ends, even if this one is killed.
+
+    It also resumes that one's ancestors, because su, runuser and sudo suspend themselves when their child is suspended.
+    """
+    ancestors = list(_open_running_ancestors(handle))
     reader, _ = os.pipe()  # The kernel closes the other end when this process ends.
 
     def resume() -> None:
-        for descriptor in set(map(int, os.listdir("/proc/self/fd"))) - {handle, reader}:
+        for descriptor in set(map(int, os.listdir("/proc/self/fd"))) - {handle, reader, *ancestors}:
             os.closerange(descriptor, descriptor + 1)  # They include that end, and the lock of the action.
         os.read(reader, 1)
-        _signal_all([handle], signal.SIGCONT)
+        _signal_all([handle, *filter(_is_suspended, ancestors)], signal.SIGCONT)
 
     run_detached(resume)
+
+
+def _open_running_ancestors(handle: int) -> Iterator[int]:
+    """Yield a handle for each ancestor of a process that is not suspended, beginning with its parent."""
+    with contextlib.suppress(FileNotFoundError):  # An ancestor has just ended.
+        while (fields := _read_process_fields(handle)) and int(fields[1]) > 1:
+            handle = os.open(f"/proc/{fields[1]}", os.O_RDONLY | os.O_DIRECTORY)
+            if not _is_suspended(handle):
+                yield handle
+
+
+def _is_suspended(handle: int) -> bool:
+    return _read_process_fields(handle)[:1] == ["T"]
 
 
 def _add_family(policy: Policy, identity: str, handles: dict[str, int]) -> None:
