@@ -82,6 +82,17 @@ def test_a_loop_that_fills_a_disk_is_stopped_and_its_file_is_moved_away_and_back
     assert (host.run(f"stat -c '%U %a %s' {FILE}"), host.run("ls /spare")) == (before, "")
 
 
+def test_the_wrappers_of_a_stopped_process_end_with_it(host):
+    host.write("/opt/export.sh", f"#!/bin/sh\n{WRITING_LOOP}\n", 0o755)
+    wrapper = start_script(host, "job.sh", "exec runuser -u root -- runuser -u app -- /opt/export.sh", user="")
+    wait_until(lambda: count_free_bytes(host) == 0)
+    host.write(POLICY_FILE, f"{POLICY}any_process = yes\n")
+    (loop,) = (process for process in report_of(host).stoppable_processes if process.program == "export.sh")
+
+    assert perform(host, stopping(loop)).state == "done"
+    wait_until(lambda: not is_running(host, wrapper))
+
+
 def test_a_file_that_is_open_is_emptied_and_its_new_content_survives_the_undo(host):
     script = f"exec 3>>{FILE}; yes old >&3; until [ -e /run/go ]; do sleep 0.1; done; echo new >&3; sleep 600"
     fill_disk(host, script)
@@ -118,6 +129,8 @@ def test_a_deleted_file_that_is_held_open_can_be_truncated_but_not_moved(host):
         ("/data/db/tables", "cp /bin/sleep /opt/mysqld; /opt/mysqld 600 >>/data/db/tables 2>&1 &", "data store"),
         ("/data/db/part-7.dat", STORE.format("/data/db/part-7.dat"), "data store"),
         ("/data/db/part-7.dat", f"unshare --net {STORE.format('/data/db/part-8.dat')}", "data store"),
+        ("/data/logs/bin.000001", r"printf '\376bin' | dd of=/data/logs/bin.000001 conv=notrunc", "data store"),
+        ("/data/logs/relay.1", "cp /bin/sleep /opt/mysqld; /opt/mysqld 600 >>/data/logs/relay.2 2>&1 &", "data store"),
         ("/data/db/index/_0.cfs", "touch /data/db/index/write.lock", "data store"),
         ("/data/db/program", "dd if=/bin/sleep of=/data/db/program conv=notrunc", "a system, login"),
         ("/data/logs/audit/audit.log", "", "audit file"),

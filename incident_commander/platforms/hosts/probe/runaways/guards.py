@@ -49,6 +49,8 @@ DATA_FILES = (
     "*/aria_log*", "*.rdb", "*.aof", "*.wt", "*.sst", "*.ldb", "*.mdb", "*.db", "*.sqlite", "*.sqlite3", "*.dbf",
     "*.[ml]df", "*.qcow2", "*.vmdk", "*.vdi", "*.vhd*", "*/jetstream/*", "*/mnesia/*", "*/version-2/*",
 )  # fmt: skip
+DATA_STARTS = (b"SQLite format", b"\xfebin", b"\xfdbin")
+"""The first bytes of a SQLite database, and of a plain or an encrypted binary log or relay log of MySQL."""
 NUMBERED_SEGMENT = re.compile(r".*/(?:0\d{5,}\.\w+|[0-9a-f]{24})")
 """Matches the segments of Kafka, RocksDB and PostgreSQL, such as 000123.log."""
 DATA_FOLDERS = (
@@ -130,10 +132,11 @@ def require_disposable(policy: Policy, guard: ProcessGuard, path: str, name: str
         raise Refused(f"{path} is never moved or truncated, because it is a system, login or audit file.")
     is_data = matches_pattern(path.lower(), DATA_FILES) or NUMBERED_SEGMENT.fullmatch(path.lower())
     is_text_log = LOG_NAME.fullmatch(path) and b"\0" not in end
-    is_of_store = any(map(guard.is_data_store, holders)) or _is_in_data_folder(path)
-    if is_data or start.startswith(b"SQLite format") or (is_of_store and not is_text_log):
+    keepers = _find_keepers(guard, path, status) if status.st_nlink else holders
+    is_of_store = any(map(guard.is_data_store, keepers)) or _is_in_data_folder(path)
+    if is_data or start.startswith(DATA_STARTS) or (is_of_store and not is_text_log):
         raise Refused(f"{path} is never moved or truncated, because it seems to belong to a data store.")
-    if not _is_log_or_scratch(path, status, end) and _is_kept_by_server(guard, path, status):
+    if not _is_log_or_scratch(path, status, end) and any(map(guard.is_server, keepers)):
         raise Refused(f"{path} is never moved or truncated, because a server seems to use it as a data store.")
 
 
@@ -143,15 +146,14 @@ def _is_log_or_scratch(path: str, status: os.stat_result, end: bytes) -> bool:
     return sum(map(bool, signs_of_log)) > 1 or not status.st_nlink or is_inside(path, SCRATCH_FOLDERS)
 
 
-def _is_kept_by_server(guard: ProcessGuard, path: str, status: os.stat_result) -> bool:
-    """Return whether a server has a file open, or one like it in the same folder, such as the next segment."""
+def _find_keepers(guard: ProcessGuard, path: str, status: os.stat_result) -> set[Process]:
+    """Return the processes that have a file open, or one like it in the same folder, such as the next segment."""
     alike, kind = [status], _get_file_kind(os.path.basename(path))
     with os.scandir(os.path.dirname(path)) as entries:
         for entry in islice(entries, MAX_DISK_ENTRIES):
             with contextlib.suppress(FileNotFoundError):
                 alike += [entry.stat(follow_symlinks=False)] if _get_file_kind(entry.name) == kind else []
-    holders = {process for other in alike for process in guard.holders.find(other)}
-    return any(map(guard.is_server, holders))
+    return {process for other in alike for process in guard.holders.find(other)}
 
 
 def _get_file_kind(name: str) -> str:
