@@ -23,7 +23,7 @@ POSTGRES_START_SETTINGS = (
     "max_worker_processes", "old_snapshot_threshold", "pg_stat_statements.max", "port", "recovery_target*",
     "*reserved_connections", "*shared_memory*", "shared_buffers", "shared_preload_libraries",
     "track_activity_query_size", "track_commit_timestamp", "unix_socket_*", "wal_buffers", "wal_level", "wal_log_hints",
-    "*/pg_ctl.conf", "*/environment",
+    "config_file", "event_source", "ignore_invalid_pages", "wal_decode_buffer_size", "*/pg_ctl.conf", "*/environment",
 )  # fmt: skip
 """The usual settings with the context `postmaster` in `pg_settings`, and the files of Debian's start script."""
 SKIPPED_BY_RELOAD = {
