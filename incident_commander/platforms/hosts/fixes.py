@@ -18,6 +18,7 @@ from incident_commander.fixes.actions.platform_fixes import PlatformFixes, Servi
 from .actions.base import HostAction, HostFix
 from .actions.evidence import describe_blamed_configuration, list_host_defects
 from .actions.units import find_failed_units, list_host_components, list_host_units, list_reports
+from .runaways import holds_protected_file
 
 
 class HostFixes(PlatformFixes):
@@ -70,5 +71,6 @@ class HostFixes(PlatformFixes):
         for host, report in list_reports(telemetry):
             grown = (growth for disk in report.disks for growth in disk.grown if service in list_host_components(host))
             if largest := max(grown, key=lambda growth: growth.added_bytes or growth.bytes, default=None):
-                return "temporary" if DISPOSABLE_PATH.search(largest.path) else "data"
+                is_disposable = DISPOSABLE_PATH.search(largest.path) and not holds_protected_file(report, largest.path)
+                return "temporary" if is_disposable else "data"
         return None

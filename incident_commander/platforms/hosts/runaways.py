@@ -88,6 +88,12 @@ def build_file_cure(action: str, host: str, file: RunawayFile) -> DefectFix:
     return DefectFix(action=action, resource=host, setting=file.path, current=file.inode)
 
 
+def holds_protected_file(report: HostReport, path: str) -> bool:
+    """Return whether a path is or contains a file that no setting lets the probe empty, such as a data store's."""
+    permits = (file.truncate for file in report.runaway_files if f"{file.path}/".startswith(f"{path}/"))
+    return any(permit.refusal and not permit.needs_setting for permit in permits)
+
+
 def build_release_cure(host: str, release: HostRelease) -> DefectFix:
     versions = {"previous": release.before, "current": release.now}
     return DefectFix(action="restore_release", resource=host, setting=release.path, **versions)

@@ -5,7 +5,7 @@ import pytest
 from incident_commander.core.telemetry import Service, Topology, Window
 from incident_commander.platforms.hosts.telemetry.changes import list_host_changes
 
-from .test_hosts import NOW, at, diagnose, edit, errors, host, stop
+from .test_hosts import NOW, at, diagnose, edit, errors, examined_file, host, stop
 
 LINK = {"subject": "worker", "at": at(-60), "form": "link", "path": "/srv/w/current", "before": "r/1", "now": "r/2"}
 CODE = LINK | {"form": "code", "path": "/srv/w", "previous_commit": "a" * 40, "commit": "b" * 40}
@@ -106,8 +106,9 @@ def test_a_full_disk_names_its_writer_and_says_to_stop_it_first(writer, step, co
     samples = [(at(-900).timestamp(), 4e8, 10), (at(-50).timestamp(), 1e9, 10), (NOW.timestamp(), 1e9, 10)]
     grown = [{"path": "/srv/dump", "bytes": 6 * 10**8, "writer": writer}]
     disk = {"mount": "/srv", "size_bytes": 10**9, "inodes": 1000, "samples": samples, "grown": grown}
+    full = host("worker", disks=[disk], runaway_files=[examined_file("/srv/dump")])
 
-    defect = diagnose(host("worker", disks=[disk]), logs=errors("worker", "No space left on device")).cause.defect
+    defect = diagnose(full, logs=errors("worker", "No space left on device")).cause.defect
 
     assert "by the process 4711 (export.sh, user ana, " in defect.what
     assert "started at 2026-03-02 11:49:00 UTC" in defect.what

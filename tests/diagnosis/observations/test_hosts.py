@@ -212,9 +212,38 @@ def test_a_full_disk_names_the_file_that_filled_it_but_offers_to_delete_no_data(
     samples = [(at(-600).timestamp(), 1e8, 10), (at(-60).timestamp(), 1e9, 11), (NOW.timestamp(), 1e9, 11)]
     grown = [{"path": path, "service": writer, "bytes": 900_000_000}]
     disk = {"mount": "/srv", "size_bytes": 10**9, "inodes": 1000, "samples": samples, "grown": grown}
-    found = diagnose(host("worker", disks=[disk]), logs=errors("worker", "write failed: No space left on device"))
+    full = host("worker", disks=[disk], runaway_files=[examined_file(path)])
+    found = diagnose(full, logs=errors("worker", "write failed: No space left on device"))
     assert (found.cause.service, found.cause.fault) == (writer or "app1", "disk_full")
     assert found.cause.defect.command == command
+
+
+def examined_file(path, refusal="To allow this, add truncate_file to `allow`.", needs_setting=True):
+    permit = {"refusal": refusal, "needs_setting": needs_setting}
+    return {"path": path, "inode": "7", "mount": "/srv", "bytes": 900_000_000, "move": permit, "truncate": permit}
+
+
+BINARY_LOG = examined_file("/srv/log/bin.000001", "It seems to belong to a data store.", needs_setting=False)
+
+
+@pytest.mark.parametrize(
+    ("growth", "examined", "program"),
+    [
+        ({"path": "/srv/log", "files": 4}, [BINARY_LOG], "du"),
+        ({"path": BINARY_LOG["path"]}, [BINARY_LOG], "du"),
+        ({"path": BINARY_LOG["path"], "service": "worker"}, [BINARY_LOG], "du"),
+        ({"path": "/srv/log", "files": 400}, [], "ls"),
+        ({"path": BINARY_LOG["path"]}, [], "ls"),
+    ],
+)
+def test_no_command_deletes_a_file_that_the_probe_protects_or_has_not_examined(growth, examined, program):
+    samples = [(at(-600).timestamp(), 1e8, 10), (at(-60).timestamp(), 1e9, 11), (NOW.timestamp(), 1e9, 11)]
+    grown = [growth | {"bytes": 900_000_000}]
+    disk = {"mount": "/srv", "size_bytes": 10**9, "inodes": 1000, "samples": samples, "grown": grown}
+    full = host("worker", disks=[disk], runaway_files=examined)
+    defect = diagnose(full, logs=errors("worker", "write failed: No space left on device")).cause.defect
+    assert defect.command.startswith(f"sudo {program} ")
+    assert "Do not delete the data of a service." in defect.fix
 
 
 def test_an_upgraded_package_comes_with_the_command_to_install_the_previous_version():

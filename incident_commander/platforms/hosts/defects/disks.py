@@ -10,7 +10,7 @@ from incident_commander.core.texts.host_texts import describe_file_writer
 from incident_commander.core.texts.wording import format_quantity
 from incident_commander.diagnosis.observations.observation import Advice, Observation
 
-from ..runaways import build_file_cure, lacks_inodes, lacks_space, list_runaways
+from ..runaways import build_file_cure, holds_protected_file, lacks_inodes, lacks_space, list_runaways
 from .holders import observe_disk_writer
 from .view import HostView, describe_event_time
 
@@ -86,8 +86,8 @@ def _advice(disk: Disk, growth: FileGrowth | None, view: HostView) -> Advice:
             fix = f"stop {_name_process(writer)}, which still holds a deleted file open."
             return view.advice(subject, fix, f"sudo kill {writer.pid}")
         return view.advice(subject, f"restart {growth.service}, which still holds a deleted file open.")
-    fix, command = _plan_cleanup(growth)
-    if writer is None or (_may_be_data(growth) and _stores_data(writer, view)):
+    fix, command = _plan_cleanup(growth, view)
+    if writer is None or (_may_be_data(growth, view) and _stores_data(writer, view)):
         return view.advice(subject, fix, command)
     step, command = _plan_stopping(writer, command)
     return view.advice(subject, f"{step}, or the disk will fill up again. Then {fix}", command)
@@ -103,7 +103,7 @@ def _choose_cures(growth: FileGrowth | None, view: HostView) -> tuple[DefectFix,
     if file is None or (stops and file.is_deleted):
         return stops
     permits = {"move_file": file.move, "truncate_file": file.truncate}
-    if not file.is_deleted and _may_be_data(growth):
+    if not file.is_deleted and _may_be_data(growth, view):
         # Stopping frees no space. What only a stray process writes can be moved, because a move can be undone.
         is_stray = growth.writer is not None and not (growth.writer.service or growth.writer.is_inferred)
         permits = {"move_file": file.move} if stops and is_stray and not growth.service else {}
@@ -117,15 +117,16 @@ def _stores_data(writer: FileWriter, view: HostView) -> bool:
     return service is not None and view.telemetry.topology.kind_of(service) in ("database", "cache", "queue", "storage")
 
 
-def _plan_cleanup(growth: FileGrowth) -> tuple[str, str]:
+def _plan_cleanup(growth: FileGrowth, view: HostView) -> tuple[str, str]:
     """Return what to do about the files that fill a disk, and the command for it."""
     path = shlex.quote(growth.path)
-    if _may_be_data(growth):
+    if _may_be_data(growth, view):
         fix = f"find out why {growth.path} has grown, or enlarge the disk. Do not delete the data of a service."
         return fix, f"sudo du -xh --max-depth=1 -- {path}"
-    if growth.files > 1:
-        fix = f"check whether the recent files in {growth.path} are needed. If they are not, delete them."
-        return fix, f"sudo find {path} -maxdepth 1 -type f -mmin -180 -delete"
+    # A path does not show whose data a file is, so a command deletes only a file that the probe has examined.
+    if all(file.path != growth.path for file in view.report.runaway_files):
+        fix = f"check {growth.path}, and delete only what is not needed. Do not delete the data of a service."
+        return fix, f"sudo ls -lht -- {path} | head -n 30"
     # Deleting a file that is open would free no space.
     command = f"sudo truncate --size=0 -- {path}" if growth.service or growth.writer else f"sudo rm -- {path}"
     return f"check whether {growth.path} is needed. If it is not, free its space.", command
@@ -145,8 +146,8 @@ def _name_process(writer: FileWriter) -> str:
     return f"the process {writer.pid} ({writer.program})"
 
 
-def _may_be_data(growth: FileGrowth) -> bool:
+def _may_be_data(growth: FileGrowth, view: HostView) -> bool:
     """Return whether a service may need some files, so that no command to delete them is offered."""
     service = growth.writer.service if growth.writer else growth.service
     is_in_use = bool(service) or growth.files > 1 or growth.path.startswith("/var/lib/")
-    return is_in_use and not DISPOSABLE_PATH.search(growth.path)
+    return holds_protected_file(view.report, growth.path) or (is_in_use and not DISPOSABLE_PATH.search(growth.path))
