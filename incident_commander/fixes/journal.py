@@ -18,6 +18,8 @@ from typing import Literal, NamedTuple, Protocol
 from uuid import UUID, uuid5
 from weakref import WeakKeyDictionary
 
+from pydantic import Field
+
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.files.sections import SectionName
 from incident_commander.core.fixes.execution import Execution
@@ -55,6 +57,23 @@ class Impossible(ActionFailed):
     """The action cannot be run on this resource in its present state; no call was made."""
 
 
+class Headway(Value):
+    """The signs that unfinished work is going well, which extend the wait for it.
+
+    A resource's state may carry them in the field `headway`, which the journal does not store.
+
+    Attributes:
+        completed: A count that rises with the work, such as the replaced pods. Each new high restarts the wait.
+        planned_seconds: How long the platform holds the work back on purpose. The wait begins after this time.
+    """
+
+    completed: int = 0
+    planned_seconds: float = 0.0
+
+    def extends_wait(self, most_completed: int, waited: timedelta) -> bool:
+        return self.completed > most_completed or waited.total_seconds() < self.planned_seconds
+
+
 class Progress(Value):
     """A resource's progress towards a goal.
 
@@ -67,6 +86,7 @@ class Progress(Value):
 
     state: Literal["untouched", "working", "done", "failed", "drifted"]
     detail: str
+    headway: Headway = Field(default=Headway(), exclude=True)
 
     @classmethod
     def of(cls, start: object, goal: object, now: object, detail: str) -> "Progress":
@@ -322,7 +342,7 @@ class JournalExecutor(ABC):
             resource=resource,
             undoes=None if undone is None else undone.key,
             begun_at=await self._clock.now(),
-            start=start,
+            start={name: value for name, value in start.items() if name != "headway"},
             goal=goal,
             outcome="under_way",
             receipt=None,
@@ -403,7 +423,7 @@ class JournalExecutor(ABC):
     async def _settle(
         self, execution: Execution, task: RunningOperation, failure: Exception | None, taken: str = ""
     ) -> Receipt:
-        """Read the resource until the outcome is known.
+        """Read the resource until the outcome is known, or until it has made no headway for the task's longest wait.
 
         Args:
             failure: The error from an API call that may or may not have been accepted, or None in all other cases.
@@ -414,7 +434,9 @@ class JournalExecutor(ABC):
                 same key.
         """
         begun = await self._clock.now()
-        deadline = begun + timedelta(seconds=task.longest_wait())
+        patience = timedelta(seconds=task.longest_wait())
+        deadline = begun + patience
+        most_completed = 0
         visible_by = min(deadline, begun + TRACE_WITHIN)
         while True:
             now = await self._clock.now()
@@ -429,8 +451,11 @@ class JournalExecutor(ABC):
                 return await self._finish(execution, task, ended, f"{detail}{taken}")
             if progress.state == "untouched" and not taken and now >= visible_by:
                 return await self._finish_without_effect(execution, task, progress, failure)
+            if progress.headway.extends_wait(most_completed, now - begun):
+                most_completed = max(most_completed, progress.headway.completed)
+                deadline = now + patience
             if now >= deadline:
-                detail = f"not finished after {task.longest_wait():g} s: {progress.detail}{taken}"
+                detail = f"not finished after {(deadline - begun).total_seconds():.0f} s: {progress.detail}{taken}"
                 return await self._finish(execution, task, "half_done", detail)
             await self._clock.advance_to(min(now + self._poll, deadline))
 

@@ -426,3 +426,37 @@ async def test_scaling_out_a_function_names_both_reservations(world: World, exec
     plan = CATALOGUE.build_plan(action("scale_out", factor=2.0), "It is throttled.")
     completed = await executor.complete_plan(plan, Observations(Window(start=NOON, end=NOON), NOON))
     assert "reserved concurrency from 2 to 4" in completed.warnings[0]
+
+
+class SlowRollouts(Rollouts):
+    """Deployments that take 40 readings, which is more than 16 minutes. `count` gives the tasks by readings left."""
+
+    def __init__(self, front, count, strategy):
+        self.count, self.strategy = count, strategy
+        super().__init__(front, looks=40)
+
+    def _service(self):
+        service = super()._service()
+        if self.left:
+            service["deployments"][0] |= self.count(self.left)
+            service |= {"runningCount": self.desired, "deploymentConfiguration": self.strategy}
+        return service
+
+
+@pytest.mark.parametrize(
+    ("count", "strategy", "is_applied"),
+    [
+        pytest.param(lambda left: {"runningCount": 3 - left // 14}, {}, True, id="one task after another"),
+        pytest.param(lambda left: {"runningCount": 4}, {}, True, id="draining"),
+        pytest.param(lambda left: {"runningCount": left % 2}, {}, False, id="crashing"),
+        pytest.param(lambda left: {"runningCount": 4, "failedTasks": 4}, {"strategy": "LINEAR"}, False, id="unhealthy"),
+    ],
+)
+async def test_a_slow_deployment_fails_only_if_it_makes_no_progress(
+    world, executor_for, database, count, strategy, is_applied
+):
+    SlowRollouts(world.front, count, strategy)
+    receipt = await executor_for(one(ROLLOUT)).execute(action("restart"), KEY)
+    assert receipt.applied == is_applied, receipt.detail
+    async with database.read() as unit:
+        assert "headway" not in (await unit.executions.find(KEY)).start  # A worker of version 0.6 would reject it.

@@ -237,7 +237,7 @@ class AwsOperation(ABC, Generic[R, S, G]):
     Class attributes:
         repeatable: Whether repeating the call with the same goal and token has no further effect. If this is false, the
             call is never retried, even if its response is lost.
-        wait_seconds: The maximum time to wait for the operation to complete.
+        wait_seconds: The maximum time to wait for the operation to complete or to make headway.
         harms: What an approver needs to know about the action on this type of resource.
     """
 

@@ -12,7 +12,7 @@ from pydantic import Field, JsonValue
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.plan import Action
 from incident_commander.core.kubernetes import Object, PodTemplate, Workload
-from incident_commander.fixes.journal import Impossible, Progress
+from incident_commander.fixes.journal import Headway, Impossible, Progress
 
 from ..changes.fields import FIELD_MANAGER, MARK
 from ..client.client import Kube
@@ -78,6 +78,7 @@ class ObjectState(Value):
     said: str
     marked: bool = False
     progress: Progress | None = None
+    headway: Headway = Field(default=Headway(), exclude_if=lambda headway: headway == Headway())
     writer: str = Field(default="", exclude_if=lambda name: not name)
     change: ManagedChange | None = Field(default=None, exclude_if=lambda change: change is None)
 
@@ -143,12 +144,14 @@ class KubernetesOperation(ABC, Generic[T]):
             return ObjectState(uid="", value={}, said="deleted").model_dump(mode="json")
         value, said = self.read(found)
         marked = found.metadata.annotations.get(MARK) == token
+        progress = await self.progress(found)
         state = ObjectState(
             uid=found.metadata.uid,
             value=value,
             said=said,
             marked=marked,
-            progress=await self.progress(found),
+            progress=progress,
+            headway=progress.headway,
             writer=_name_last_writer(found),
         )
         return state.model_dump(mode="json")
@@ -160,7 +163,7 @@ class KubernetesOperation(ABC, Generic[T]):
             return Progress(state="drifted", detail="it was deleted or created again")
         if found.value == wanted.value and found.progress is not None:
             detail = f"from {before.said} to {wanted.said}; {found.progress.detail}"
-            return found.progress.updated({"detail": detail.removesuffix("; ")})
+            return found.progress.updated({"detail": detail.removesuffix("; "), "headway": found.headway})
         untouched = found.value == before.value and not found.marked
         return Progress(state="untouched" if untouched else "drifted", detail=f"it has {found.said}")
 

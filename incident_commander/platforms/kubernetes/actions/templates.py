@@ -17,7 +17,7 @@ from incident_commander.core.kubernetes.revisions import (
     list_workload_revisions,
     parse_rollback_reference,
 )
-from incident_commander.fixes.journal import Impossible, Progress, get_numeric_argument, refuse_forward
+from incident_commander.fixes.journal import Headway, Impossible, Progress, get_numeric_argument, refuse_forward
 
 from .operation import KubernetesOperation
 
@@ -122,7 +122,10 @@ class Restart(TemplateRollout):
 
     async def progress(self, found: Workload) -> Progress:
         progress = await super().progress(found)
-        return progress.updated({"state": "working"}) if progress.state == "done" and not found.rolled_out else progress
+        if progress.state != "done" or found.rolled_out:
+            return progress
+        _, _, updated = found.counts
+        return progress.updated({"state": "working", "headway": Headway(completed=updated)})
 
 
 class RaiseMemory(TemplateRollout):

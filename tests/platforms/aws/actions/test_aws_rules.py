@@ -13,6 +13,7 @@ from incident_commander.platforms.aws.actions.permissions import build_action_st
 from tests.loopback.aws.cases import CATALOGUE
 
 SESSION = botocore.session.get_session()
+CART = EcsService(type="ecs_service", service="cart", cluster="prod", name="cart", max_count=9)
 
 
 def model(service, operation):
@@ -33,7 +34,7 @@ async def tried(resource, action, before, after, **arguments):
     goal = operation.aim(start, CATALOGUE.action(action, resource.service, arguments))
     call = operation.call(start, goal, "")
     validate_parameters(call.parameters, model(call.service, call.operation).input_shape)
-    return call.parameters, operation.judge(start, goal, await operation.read("", goal)).state
+    return call.parameters, operation.judge(start, goal, await operation.read("", goal))
 
 
 @pytest.mark.parametrize(
@@ -80,8 +81,24 @@ def deployed(primary, draining=(), gone=()):
     ],
 )
 async def test_a_restart_that_the_circuit_breaker_rolled_back_has_failed(after, state):
-    service = EcsService(type="ecs_service", service="cart", cluster="prod", name="cart", max_count=9)
-    assert (await tried(service, "restart", deployed(1), after))[1] == state
+    assert (await tried(CART, "restart", deployed(1), after))[1].state == state
+
+
+@pytest.mark.parametrize(("strategy", "minutes"), [("ROLLING", 10), ("BLUE_GREEN", 120), ("LINEAR", 120)])
+async def test_a_deployment_whose_new_tasks_run_has_time_for_draining_or_baking(strategy, minutes):
+    after = deployed(2)
+    after["services"][0]["deploymentConfiguration"] = {"strategy": strategy}
+    after["services"][0]["deployments"][0] |= {"rolloutState": "IN_PROGRESS", "runningCount": 2}
+    _, progress = await tried(CART, "restart", deployed(1), after)
+    assert (progress.state, progress.headway.planned_seconds) == ("working", 60 * minutes)
+
+
+@pytest.mark.parametrize(("draining", "state"), [([], "done"), ([1], "working")])
+async def test_a_deployment_behind_a_classic_load_balancer_ends_when_it_is_the_only_one(draining, state):
+    after = deployed(2, draining)
+    for deployment in after["services"][0]["deployments"]:
+        del deployment["rolloutState"]
+    assert (await tried(CART, "restart", deployed(1), after))[1].state == state
 
 
 def weighted(desired, *weights):
@@ -96,7 +113,7 @@ def weighted(desired, *weights):
 @pytest.mark.parametrize(("weights", "state"), [((4, 2), "working"), ((4, 4), "done"), ((4, 2, 4), "done")])
 async def test_a_weighted_group_counts_units(weights, state):
     group = AutoScalingGroup(type="auto_scaling_group", service="workers", name="workers", max_count=20)
-    assert (await tried(group, "scale_out", weighted(4, 4), weighted(8, *weights), factor=2))[1] == state
+    assert (await tried(group, "scale_out", weighted(4, 4), weighted(8, *weights), factor=2))[1].state == state
 
 
 @pytest.mark.parametrize(

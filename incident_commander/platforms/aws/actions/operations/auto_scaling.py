@@ -10,6 +10,7 @@ from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import DefectFix
 from incident_commander.core.fixes.plan import Action
+from incident_commander.fixes.journal import Headway
 
 from ..operation import (
     ActionResource,
@@ -95,7 +96,8 @@ class ScaleGroup(AwsOperation[AutoScalingGroup, GroupCapacity, GroupCapacity]):
         seen = f"{now.in_service} healthy {unit}, {now.desired} desired, at most {now.maximum}"
         if (now.desired, now.maximum) == (goal.desired, goal.maximum):
             reached = now.desired <= now.in_service < now.desired + now.weight  # the last instance may overshoot
-            return Progress(state="done" if reached else "working", detail=seen)
+            headway = Headway(completed=abs(now.in_service - start.in_service))
+            return Progress(state="done" if reached else "working", detail=seen, headway=headway)
         untouched = (now.desired, now.maximum) == (start.desired, start.maximum)
         return Progress(state="untouched" if untouched else "drifted", detail=seen)
 
@@ -156,7 +158,7 @@ class RefreshInstances(AwsOperation[AutoScalingGroup, Refresh, RefreshedAfter]):
         if now.status == "Successful":
             return Progress(state="done", detail=seen)
         ended = now.status in ("Failed", "Cancelled", "RollbackFailed", "RollbackSuccessful")
-        return Progress(state="failed" if ended else "working", detail=seen)
+        return Progress(state="failed" if ended else "working", detail=seen, headway=Headway(completed=now.percent))
 
 
 class ScalableTarget(ActionResource):

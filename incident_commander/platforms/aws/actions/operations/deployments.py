@@ -7,7 +7,7 @@ from pydantic import AliasPath, Field
 from incident_commander.core.aws.sdk import Camel
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action, EarlierRelease
-from incident_commander.fixes.journal import refuse_forward
+from incident_commander.fixes.journal import Headway, refuse_forward
 
 from ..operation import ActionResource, Impossible, MutatingCall, Name, Operations, Progress
 from .releases import DEPLOY_AGAIN, FoundRelease, ReleaseRecords, ReleaseRollback
@@ -40,6 +40,7 @@ class DeploymentState(Value):
     status: str = ""
     back: str = ""
     back_status: str = ""
+    headway: Headway = Headway()
 
 
 class StoppedDeployment(Value):
@@ -81,9 +82,16 @@ class StopDeployment(ReleaseRollback[DeploymentGroup, DeploymentState, StoppedDe
 
     async def _deployment(self, deployment: str) -> DeploymentState:
         info = await self._info(deployment)
-        back = info.rollback_id
-        back_status = (await self._info(back)).status if back else ""
-        return DeploymentState(id=deployment, status=info.status, back=back, back_status=back_status)
+        if not info.rollback_id:
+            return DeploymentState(id=deployment, status=info.status)
+        back = await self._info(info.rollback_id)
+        return DeploymentState(
+            id=deployment,
+            status=info.status,
+            back=info.rollback_id,
+            back_status=back.status,
+            headway=Headway(completed=back.succeeded),
+        )
 
     async def _info(self, deployment: str) -> "_Deployment":
         asked = {"deploymentId": deployment}
@@ -111,12 +119,15 @@ class StopDeployment(ReleaseRollback[DeploymentGroup, DeploymentState, StoppedDe
             return Progress(state="done", detail=seen)
         if now.back_status in ("Failed", "Stopped"):
             return Progress(state="failed", detail=seen)
-        return Progress(state="working" if now.status == "Stopped" or now.back else "untouched", detail=seen)
+        return Progress(
+            state="working" if now.status == "Stopped" or now.back else "untouched", detail=seen, headway=now.headway
+        )
 
 
 class _Deployment(Camel):
     status: str = Field(validation_alias=AliasPath("deploymentInfo", "status"))
     creator: str = Field(default="", validation_alias=AliasPath("deploymentInfo", "creator"))
+    succeeded: int = Field(default=0, validation_alias=AliasPath("deploymentInfo", "deploymentOverview", "Succeeded"))
     rollback_id: str = Field(
         default="", validation_alias=AliasPath("deploymentInfo", "rollbackInfo", "rollbackDeploymentId")
     )

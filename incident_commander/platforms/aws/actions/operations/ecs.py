@@ -11,7 +11,7 @@ from incident_commander.core.aws.arn import get_last_arn_part
 from incident_commander.core.aws.sdk import Camel, Denied, Rejected
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action, EarlierRelease
-from incident_commander.fixes.journal import refuse_forward
+from incident_commander.fixes.journal import Headway, refuse_forward
 
 from ..operation import (
     ActionResource,
@@ -42,6 +42,10 @@ from .task_definitions import (
     register_copy,
 )
 
+DRAINING_SECONDS = 600
+"""The time for a load balancer's health checks, and for draining the old tasks, which takes 5 minutes by default."""
+BAKING_SECONDS = 7200
+"""The time for the other strategies, which shift traffic slowly. A linear one pauses for 54 minutes by default."""
 _SHORT_DIGEST = re.compile(r"(?<=@sha256:\w{12})\w+")
 
 
@@ -105,6 +109,7 @@ class EcsState(Value):
     failed: tuple[str, ...] | None = None
     checksum: str = Field(default="", exclude_if=lambda checksum: not checksum)
     planned: EcsTaskDefinition | None = Field(default=None, exclude_if=lambda planned: planned is None)
+    headway: Headway = Headway()
 
 
 class DesiredTaskCount(Value):
@@ -164,7 +169,8 @@ class ScaleTasks(_OfService[DesiredTaskCount]):
     def judge(self, start: EcsState, goal: DesiredTaskCount, now: EcsState) -> Progress:
         seen = f"{now.running} of {now.desired} tasks are running; there were {start.desired} before"
         if now.desired == goal.desired:
-            return Progress(state="done" if now.running == now.desired else "working", detail=seen)
+            headway = Headway(completed=abs(now.running - start.running))
+            return Progress(state="done" if now.running == now.desired else "working", detail=seen, headway=headway)
         return Progress(state="untouched" if now.desired == start.desired else "drifted", detail=seen)
 
 
@@ -349,7 +355,7 @@ def _rolled_out(now: EcsState) -> Progress:
     if now.rollout == "FAILED":
         return Progress(state="failed", detail=seen)
     finished = now.rollout == "COMPLETED" and now.running == now.desired
-    return Progress(state="done" if finished else "working", detail=seen)
+    return Progress(state="done" if finished else "working", detail=seen, headway=now.headway)
 
 
 class _Event(Camel):
@@ -363,6 +369,7 @@ class _Service(Camel):
     task_definition: str
     deployments: tuple[ListedDeployment, ...] = ()
     events: tuple[_Event, ...] = ()
+    strategy: str = Field(default="ROLLING", validation_alias=AliasPath("deploymentConfiguration", "strategy"))
     controller: str = Field(default="ECS", validation_alias=AliasPath("deploymentController", "type"))
 
     def state(self) -> EcsState:
@@ -371,11 +378,21 @@ class _Service(Camel):
         # Once its tasks have stopped, a failed deployment is named only in the events.
         for event in self.events:
             failed.update(re.findall(r"\(deployment (\S+)\) deployment failed", event.message))
+        # Behind a Classic Load Balancer, a deployment has no state. AWS's own waiter counts the deployments too.
+        inferred_rollout = "COMPLETED" if len(self.deployments) == 1 else "IN_PROGRESS"
         return EcsState(
             desired=self.desired_count,
             running=self.running_count,
             task_definition=self.task_definition,
             deployment="" if primary is None else primary.id,
-            rollout="" if primary is None else primary.rollout_state,
+            rollout="" if primary is None else primary.rollout_state or inferred_rollout,
             failed=tuple(sorted(failed)),
+            headway=Headway() if primary is None else self._measure_headway(primary),
         )
+
+    def _measure_headway(self, primary: ListedDeployment) -> Headway:
+        """Count the new tasks that run and the old ones that have stopped. Only healthy tasks get time to bake."""
+        stopped = max(0, self.desired_count - (self.running_count - primary.running_count))
+        is_healthy = primary.running_count >= self.desired_count and not primary.failed_tasks
+        planned = DRAINING_SECONDS if self.strategy == "ROLLING" else BAKING_SECONDS
+        return Headway(completed=primary.running_count + stopped, planned_seconds=planned if is_healthy else 0)

@@ -45,6 +45,8 @@ class ListedDeployment(Camel):
     status: str
     task_definition: str
     rollout_state: str = ""
+    running_count: int = 0
+    failed_tasks: int = 0
     created_at: datetime = datetime.max.replace(tzinfo=UTC)
 
 

@@ -8,7 +8,7 @@ from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import Action
-from incident_commander.fixes.journal import get_numeric_argument, require_action_mode
+from incident_commander.fixes.journal import Headway, get_numeric_argument, require_action_mode
 
 from ..operation import ActionResource, AwsOperation, Impossible, MutatingCall, Name, Operations, Progress
 
@@ -96,7 +96,11 @@ class Redrive(AwsOperation[DeadLetterQueue, DeadLetters, TaskStartedAfter]):
         if now.status == "COMPLETED":
             return Progress(state="done", detail=seen)
         ended = now.status in ("FAILED", "CANCELLED")
-        return Progress(state="failed" if ended else "working", detail=f"{seen} {now.failure}".strip())
+        return Progress(
+            state="failed" if ended else "working",
+            detail=f"{seen} {now.failure}".strip(),
+            headway=Headway(completed=now.moved),
+        )
 
 
 class ListedEventRule(ActionResource):
