@@ -111,13 +111,10 @@ class AlertEvents:
             payload["changes"] = list(changes)
         if whole:
             payload["alert"] = alert.model_dump(mode="json")
-        self.append(
-            build_alert_event_key(incident_id, kind, alert, reports),
-            kind,
-            incident_id,
-            payload,
-            originals=alert.originals,
-        )
+        key = build_alert_event_key(incident_id, kind, alert, reports)
+        if earlier_paging:  # An alert can be moved away and back between two deliveries.
+            key += f"/{secrets.token_hex(8)}"
+        self.append(key, kind, incident_id, payload, originals=alert.originals)
 
     def record_declaration(self, incident_id: IncidentId, alert: Alert, reports: tuple[EndpointReport, ...]) -> None:
         """Record who declared an incident, given the alert that represents their declaration."""

@@ -13,6 +13,7 @@ from incident_commander.core.alert import FORMER_SERVICE, SEVERITIES, Alert, Ale
 from incident_commander.core.base import Fingerprint, IncidentId, JsonObject, Value
 from incident_commander.core.fixes.self_test import SELF_TEST_NAME, SELF_TEST_TITLE, SelfTest
 from incident_commander.core.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, Incident
+from incident_commander.core.oncall.notification import IncidentEscalations
 from incident_commander.core.reason_codes import ReasonCode
 from incident_commander.core.store import EndpointReport, StoredAlert, Unit
 from incident_commander.core.store.drills import LATEST_SELF_TEST
@@ -471,11 +472,13 @@ class AlertPlacement:
     ) -> None:
         merged = merge_with_stored_alert(stored, new.alert) if stored else None
         alert, reports = (merged.alert, merged.reports) if merged else (new.alert, (EndpointReport.of(new.alert),))
+        source = stored.incident_id if stored and stored.incident_id != incident.id else None
+        if stored and source:
+            reports = stored.doors or reports  # A move is not a delivery.
         await self._unit.alerts.save(alert, incident.id, reports)
         # A limited declaration would extend the time in which other services can join. Nothing may join a self-test.
         if incident.self_test is None and (opened or not alert.is_limited_declaration):
             await self._grouping.remember(new, incident.id, opened=opened)
-        source = stored.incident_id if stored and stored.incident_id != incident.id else None
         if alert.is_declared and source is None:
             self._events.record_declaration(incident.id, alert, reports)
         copies = await find_route_copies(self._unit, new.alert) if may_have_route_copies(new.alert) else ()
@@ -498,13 +501,17 @@ class AlertPlacement:
     async def _describe_earlier_paging(
         self, source: IncidentId, alert: Alert, reports: Sequence[EndpointReport]
     ) -> JsonObject:
-        """Return since when a moved alert has waited, whether it has paged somebody, and whether it was snoozed."""
+        """Return since when a moved alert has waited, how far it has been paged, and whether it was snoozed."""
         known = await self._unit.outbox.known(source)
-        paged_alerts = known.paged.read_note("named note: paged alerts") if known and known.paged else {}
+        paged = (known.paged if known else None) or IncidentEscalations()
+        route = paged.read_note("named note: escalating alerts").get(alert.fingerprint, "")
+        # The readers of the new incident may not be allowed to see the names of the other alerts.
+        escalation = paged.escalations[route].updated({"alerts": ()}) if route in paged.escalations else None
         snoozed_until = (await self._unit.incidents.get(source)).snoozed_until
         return {
             "waiting_since": min(report.first_received_at for report in reports).isoformat(),
-            "has_paged": alert.fingerprint in paged_alerts,
+            "has_paged": alert.fingerprint in paged.read_note("named note: paged alerts"),
+            "escalations": {route: escalation.model_dump(mode="json")} if escalation else {},
             "was_snoozed": snoozed_until is not None and snoozed_until > self._context.now,
         }
 

@@ -25,11 +25,12 @@ field in the payload. Their own keys have neither mark.
 NAMED_PREFIX = "named "
 """The prefix of the key under which a route's record of the alerts that were named is stored among the escalations."""
 
-Note = Literal["named note: paged alerts", "named note: paged channels"]
+Note = Literal["named note: paged alerts", "named note: paged channels", "named note: escalating alerts"]
 """The key of a note about a whole incident.
 
 - `paged alerts` has the name of each urgent alert that has paged since the last announced end, by its fingerprint.
 - `paged channels` has the checksum of each person's channel that is being paged, by the channel's name.
+- `escalating alerts` has the route's key for each alert that is escalating without an answer, by its fingerprint.
 
 A note is stored as the `alerts` of a record under `NAMED_PREFIX`, because a worker of version 0.6 keeps such a record,
 whereas it would reject a new field.

@@ -99,6 +99,7 @@ def compute_paging_plan(
     checksums = _find_checksums(list_channels(escalations.values()), routing)
     plan.paged = plan.paged.with_note("named note: paged alerts", plan.paged_alerts, incident.opened_at)
     plan.paged = plan.paged.with_note("named note: paged channels", checksums, incident.opened_at)
+    plan.paged = plan.paged.with_note("named note: escalating alerts", plan.escalating_alerts, incident.opened_at)
     return plan
 
 

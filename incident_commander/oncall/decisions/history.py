@@ -17,6 +17,7 @@ from incident_commander.core.fixes.written import WrittenFixReview
 from incident_commander.core.incident import ACKNOWLEDGER
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.opinion import ModelOpinion, build_model_opinion
+from incident_commander.core.oncall.notification import Escalation
 from incident_commander.core.oncall.responders import RESPONDER_EVENTS, ResponderRequest
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.store.repositories.paging import PagingEvent
@@ -49,6 +50,8 @@ class FiringEpisode:
         was_snoozed: Whether that incident was snoozed.
         has_worsened: Whether one of its alerts was milder before, on another route.
         carried_by: Who had acknowledged its alerts in a merged incident. Empty once any other alert has joined it.
+        moved_escalations: The unanswered escalations of its alerts in other incidents, by the route's key. The
+            `sequence` of each is that of the alert's arrival.
     """
 
     condition: Condition
@@ -62,6 +65,7 @@ class FiringEpisode:
     was_snoozed: bool = False
     has_worsened: bool = False
     carried_by: str = ""
+    moved_escalations: dict[str, Escalation] = field(default_factory=dict)
     alerts: set[Fingerprint] = field(default_factory=set)
 
     @property
@@ -236,8 +240,10 @@ class PagingHistory:
 
     def _restart_waits_if_due(self, at: datetime) -> None:
         if self._waits_restart_at is not None and at >= self._waits_restart_at:
-            self._waits_restart_at = None
             self.paged_elsewhere.clear()
+            if self.firing:
+                return  # The outage goes on, although its incident was closed.
+            self._waits_restart_at = None
             for receipts in self.receipts.values():
                 receipts.first_at = None
 
@@ -254,12 +260,24 @@ class PagingHistory:
         if is_firing:
             self._fire(fingerprint, condition, fact)
         self._note_receipt(fact, is_firing=is_firing)
-        earlier = cast("JsonObject", payload.get("earlier_paging", {}))
-        if is_firing and earlier:
-            self.receipts[fingerprint].first_at = datetime.fromisoformat(str(earlier["waiting_since"]))
+        self._alerts[fingerprint] = severity, condition
+        if "earlier_paging" in payload:
+            self._note_move(fingerprint, condition, fact, is_firing=is_firing)
+
+    def _note_move(self, fingerprint: Fingerprint, condition: Condition, fact: PagingEvent, *, is_firing: bool) -> None:
+        """Take over what an alert's previous incident knew about its paging."""
+        earlier = cast("JsonObject", fact.payload["earlier_paging"])
+        since = datetime.fromisoformat(str(earlier["waiting_since"]))
+        # This counts its first delivery in place of the move. The later ones are counted as repeats.
+        self.receipts[fingerprint] = AlertReceipts(since, self.receipts[fingerprint].group)
+        self.receipts[fingerprint].add(since, is_firing=is_firing)
         if earlier.get("has_paged"):
             self.paged_elsewhere[fingerprint] = condition.name
-        self._alerts[fingerprint] = severity, condition
+        escalations = cast("dict[str, JsonObject]", earlier.get("escalations", {})) if is_firing else {}
+        for route, stored in escalations.items():
+            moved = Escalation.model_validate({**stored, "sequence": fact.sequence})
+            self.firing[condition].moved_escalations[route] = moved
+            self._episodes += 1
 
     def _note_receipt(self, fact: PagingEvent, *, is_firing: bool) -> None:
         group, at = read_group_receipt(fact.payload) or ("", fact.at)

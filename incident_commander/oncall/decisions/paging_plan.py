@@ -69,6 +69,7 @@ class PagingPlan:
         holds: The step that holds back the alerts of each route, by the route's key.
         ends_hold: Whether a route that may have held its alerts back sends its first pages.
         paged_alerts: The names of the urgent alerts that have paged somebody, by their fingerprints.
+        escalating_alerts: The route's key for each alert whose escalation would continue in another incident.
         last_turns: Who had the last turn in each step that takes turns, before this plan.
         taken_turns: The turns that the pages in `due` take.
         new_expiries: The events to record for the acknowledgements that have just expired.
@@ -98,6 +99,7 @@ class PagingPlan:
     holds: dict[str, StepHold] = field(default_factory=dict)
     ends_hold: bool = False
     paged_alerts: dict[str, str] = field(default_factory=dict)
+    escalating_alerts: dict[str, str] = field(default_factory=dict)
     last_turns: LastTurns = field(default_factory=dict)
     taken_turns: dict[str, str] = field(default_factory=dict)
     new_expiries: list[JsonObject] = field(default_factory=list)

@@ -54,6 +54,7 @@ def add_route_pages(
     """
     key = routed.route.key
     running, fallback = escalations.get(key), _resume(escalations.get(FALLBACK + key), routed)
+    running = _continue_moved_escalation(plan, history, routed, routing, running, now)
     severity: Severity = "medium" if routed.may_wait else "critical"
     turns = TurnTaking(routing, routed.route, severity, {**plan.last_turns, **plan.taken_turns}, now)
     chain = _chain_of(plan, routed, history, routing, turns.build_chain(running), running, now)
@@ -88,6 +89,49 @@ def _note_paged_alerts(plan: PagingPlan, routed: RouteAlerts, escalation: Escala
     for episode in routed.active:
         if escalation is not None and routed.route.is_urgent_at(episode.condition.severity):
             plan.paged_alerts |= dict.fromkeys(sorted(episode.alerts)[:MAX_NOTED_ALERTS], episode.condition.name)
+    for episode in routed.unseen if escalation is not None and routed.handover is None else ():
+        plan.escalating_alerts |= dict.fromkeys(sorted(episode.alerts)[:MAX_NOTED_ALERTS], routed.route.key)
+
+
+def _continue_moved_escalation(
+    plan: PagingPlan,
+    history: PagingHistory,
+    routed: RouteAlerts,
+    routing: Routing,
+    running: Escalation | None,
+    now: datetime,
+) -> Escalation | None:
+    """Return the escalation that an alert has just brought from another incident if it is ahead, or else `running`."""
+    attended = _attended_until(history, routed)
+    arrivals = (episode.moved_escalations.get(routed.route.key) for episode in routed.unseen)
+    moved = max(
+        (arrival for arrival in arrivals if arrival and arrival.sequence > max(plan.paged.sequence, attended)),
+        key=_measure_progress,
+        default=None,
+    )
+    if moved is None or moved.severity != routed.lead.condition.severity or routed.handover is not None:
+        return running
+    chain = routing.chain(routed.route, now, "medium" if routed.may_wait else "critical")
+    own = running if _reason_to_start(routed, running, attended) is None else None
+    if _measure_progress(moved) <= _measure_progress(own) or not has_step_left(chain, moved, urgent=routed.is_urgent):
+        return running
+    plan.ends_hold |= running is None and routed.route.can_hold
+    started = own or _start_escalation(routed, chain, running, history.sequence, now)
+    # The previous incident no longer sends the pages that it has not delivered, so they become due here.
+    pages = tuple(page for page in moved.pages if page.delivered_at)
+    # Those who were paged in the previous incident can no longer answer there, so they get one page from this one.
+    first_channels = {*list_first_channels(chain.recipients), *routing.always}
+    again = [ChannelToPage(page.step, 0, page.channel) for page in pages if page.channel in first_channels]
+    plan.queue(routed.route.key, started.updated({"pages": ()}), again, routed.lead.condition, len(chain.steps), "new")
+    return started.updated(
+        {"pages": pages, "turns": moved.turns, "skips_waits": moved.skips_waits, "earlier_channels": started.channels}
+    )
+
+
+def _measure_progress(escalation: Escalation | None) -> tuple[int, float]:
+    """Return a key that is greater for an escalation that has reached a later step, or the same step earlier."""
+    pages = escalation.pages if escalation else ()
+    return max(((page.step, -page.delivered_at.timestamp()) for page in pages if page.delivered_at), default=(-1, 0))
 
 
 def list_running_escalations(

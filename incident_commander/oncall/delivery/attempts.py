@@ -109,8 +109,10 @@ def apply_delivery_result(known: NotifiedState, delivery: Delivery, now: datetim
     for of in delivery.pages:
         if (escalation := escalations.get(of.route)) and escalation.started_at == of.started_at:
             own = (of.step, delivery.channel)
+            # A page is sent again after its alert has moved, but the next step's wait counts from its first delivery.
             pages = tuple(
-                each.updated(result) if (each.step, each.channel) == own else each for each in escalation.pages
+                page.updated(result) if (page.step, page.channel) == own and not page.delivered_at else page
+                for page in escalation.pages
             )
             escalations[of.route] = escalation.updated({"pages": pages})
     return known.updated({"paged": known.paged.updated({"escalations": escalations})})

@@ -122,3 +122,92 @@ async def test_a_merge_does_not_repeat_a_handover_that_was_answered(shop):
     await shop.merge("Errors", "Locks")
     await shop.wait(600)
     assert [sent.to for sent in shop.attempts if sent.message.urgent] == []
+
+
+SLOW_ROUTES = """
+teams.crew = ["ana", "dba"]
+[[routes]]
+services = "db-*"
+notify = []
+[[routes]]
+notify = "crew"
+then = ["ben", "cy"]
+take_within_minutes = 5
+steps = [{ number = 1, take_turns = true }]
+"""
+
+
+async def list_paged(shop, *seconds):
+    """Return who gets a page during each of these waits."""
+    paged = []
+    for wait in seconds:
+        shop.attempts.clear()
+        await shop.wait(wait)
+        paged.append(" ".join(sent.to for sent in shop.attempts if sent.message.urgent))
+    return paged
+
+
+@pytest.mark.parametrize("how", ["merge", "move"])
+@pytest.mark.parametrize("target", ["muted", "acknowledged", "escalating"])
+async def test_the_next_step_pages_on_time_after_an_unacknowledged_alert_has_moved(tmp_path, how, target):
+    async with team(tmp_path, SLOW_ROUTES) as shop:
+        await shop.fire("Errors")
+        await shop.wait(200)
+        await shop.fire("Locks", "critical", "db-orders" if target == "muted" else "search", cluster="other")
+        if target == "acknowledged":
+            await shop.acknowledge("Locks", "dba")
+        shop.attempts.clear()
+        await getattr(shop, how)("Locks", "Errors")
+        # The first page can no longer be answered, because it belongs to the other incident.
+        (page,) = [sent for sent in shop.attempts if sent.message.urgent]
+        assert (page.to, (await shop.incident("Locks")).id in page.incidents) == ("ana", True)
+        shop.start()
+        await shop.wait(60)
+        assert await list_paged(shop, 39, 1, 299, 1) == ["", "ben", "", "cy"]
+
+
+async def test_a_merge_does_not_set_back_the_escalation_that_is_further_ahead(tmp_path):
+    async with team(tmp_path, SLOW_ROUTES) as shop:
+        await shop.fire("Errors")
+        await shop.wait(200)
+        await shop.fire("Locks", "critical", "search", cluster="other")
+        await shop.merge("Errors", "Locks")
+        await shop.wait(60)
+        assert await list_paged(shop, 39, 1) == ["", "ben"]
+
+
+@pytest.mark.parametrize("pause", ["acknowledged before", "snoozed afterwards"])
+async def test_a_moved_alert_starts_at_the_first_step_if_its_escalation_has_stopped(tmp_path, pause):
+    async with team(tmp_path, ROUTES) as shop:
+        await shop.fire("Errors")
+        await shop.fire("Locks", "critical", "db-orders")
+        await shop.acknowledge("Locks", "dba")
+        if pause == "acknowledged before":
+            await shop.acknowledge("Errors")
+            await shop.wait(600)
+            await shop.move("Locks", "Errors")
+        else:
+            await shop.move("Locks", "Errors")
+            await shop.pause("Errors", "snooze", "ana", 10)
+            assert await list_paged(shop, 600) == ["ana"]
+        assert await list_paged(shop, 59, 1) == ["", "ben"]
+
+
+@pytest.mark.parametrize("deliveries", [1, 2])
+async def test_the_deliveries_of_a_moved_alert_count_towards_min_alerts_but_its_moves_do_not(tmp_path, deliveries):
+    routes = '[[routes]]\nservices = "db-*"\nnotify = []\n[[routes]]\nnotify = "ana"\n'
+    async with team(tmp_path, routes + "steps = [{ number = 1, min_alerts = 3 }]") as shop:
+        await shop.fire("Locks", "critical", "db-orders")
+        for _ in range(deliveries):
+            await shop.fire("Errors")
+        for _ in range(2):
+            await shop.move("Locks", "Errors")
+            await shop.wait(5)
+            await shop.split("Errors")
+        await shop.merge("Locks", "Errors")
+        await shop.wait(5)
+        for _ in range(3 - deliveries):
+            assert shop.attempts == []
+            await shop.fire("Errors")
+            await shop.wait(5)
+        assert [sent.to for sent in shop.attempts] == ["ana"]

@@ -75,6 +75,19 @@ async def test_a_wait_continues_if_the_alert_returns_within_ten_minutes(tmp_path
         assert names(await shop.fire("Errors") + await shop.wait(200)) == paged
 
 
+@pytest.mark.parametrize(("clears", "pages"), [(False, ["", "ana"]), (True, ["", ""])])
+async def test_a_wait_continues_while_an_alert_fires_in_a_closed_incident(tmp_path, clears, pages):
+    async with team(tmp_path, route("{ number = 1, wait_minutes = 5 }")) as shop:
+        await shop.fire("Errors")
+        await shop.wait(60)
+        await shop.close("Errors", silence=timedelta(minutes=1))
+        if clears:
+            await shop.resolve("Errors")
+            await shop.fire("Errors")
+        assert await shop.wait(60) == []
+        assert [" ".join(names(await shop.wait(seconds))) for seconds in (179, 1)] == pages
+
+
 async def test_routes_with_the_same_steps_escalate_at_the_pace_of_the_fastest_one_that_fires(tmp_path):
     routes = """routes = [
       { labels.alertname = "Slow", notify = "ana", then = "ben", take_within_minutes = 60, repeat = false },
