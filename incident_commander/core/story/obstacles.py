@@ -140,7 +140,7 @@ def _list_agents_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
 
 
 def _find_obstacle_after_vote(record: IncidentRecord, vote: Event, plan: Plan) -> _Obstacle | None:
-    """Return the policy's denial of a plan that won a vote, or the escalation that came instead of a request."""
+    """Return the policy's denial of a plan that won a vote, or the escalation that came instead of an answer."""
     since_vote = IncidentRecord(record.incident, tuple(e for e in record.events if e.sequence > vote.sequence))
     decision = next(iter(since_vote.of_kind("authorisation.decided")), None)
     if decision is not None and decision.payload.get("plan") == plan.digest:
@@ -148,14 +148,25 @@ def _find_obstacle_after_vote(record: IncidentRecord, vote: Event, plan: Plan) -
         if authorisation.decision == "deny":
             return _explain_denial(decision, plan, authorisation)
     stop = next(iter(_list_escalations(since_vote)), None) or _find_repeated_escalation(record, since_vote)
-    if stop is None or since_vote.latest("approval.requested", "order.given", "order.accepted"):
-        return None  # The escalation is then about the fix that was requested or ordered, which may be another one.
+    if stop is None or not _is_about_voted_plan(stop, since_vote, plan):
+        return None
     newest = max(stop, vote, key=lambda event: event.sequence)
     if read_coded_reason(stop.kind, stop.payload).code == "silenced":
         return _Obstacle(newest, plan, read_event_reason(stop), "silences")
     if decision is None and not was_vote_for_cause(record, vote, plan):
         return None  # The majority was only a guess, so its plan is not the incident's fix.
     return _Obstacle(newest, plan, read_event_reason(stop))
+
+
+def _is_about_voted_plan(escalation: Event, since_vote: IncidentRecord, plan: Plan) -> bool:
+    """Return whether an escalation stopped the voted plan, instead of a fix that a person has answered or ordered.
+
+    A request can end without an answer, because the policy decides again when a backup has been restored.
+    """
+    if since_vote.latest("approval.answered", "order.given", "order.accepted"):
+        return False
+    requests = since_vote.of_kind("approval.requested")
+    return all(event.payload["plan"] == plan.digest and event.sequence < escalation.sequence for event in requests)
 
 
 def _find_repeated_escalation(record: IncidentRecord, since_vote: IncidentRecord) -> Event | None:

@@ -172,3 +172,9 @@ def test_a_fix_that_ran_and_failed_is_still_reported_while_another_waits_for_app
     ledger = Ledger().diagnose(RELEASE).vote(RESTART, "allow").verify(works=False)
     ledger.write("incident.released", {"by": "", "reason": "The fix did not work.", "setback": "failed"})
     assert find_reported_setback("needs_person", ledger.diagnose(RELEASE).vote(ROLLBACK).record) is not None
+
+
+def test_a_request_that_ends_without_an_answer_is_explained_by_the_escalation():
+    reason = "The action is not allowed. The kill switch is on (ana: restored)."
+    fix = Ledger().diagnose(RELEASE).vote(ROLLBACK).set_status("escalated", reason).story.fix
+    assert (fix.state, fix.plan, fix.reason) == ("blocked", ROLLBACK.digest, reason)
