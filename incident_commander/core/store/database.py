@@ -18,7 +18,6 @@ from sqlalchemy.exc import (
     InterfaceError,
     InternalError,
     OperationalError,
-    ProgrammingError,
     TimeoutError,
 )
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
@@ -67,7 +66,7 @@ from .search.remasking import Remasking
 from .tables import DemoRunRow, EventRow
 from .upkeep.archive import Archive
 from .upkeep.change_mark import MIN_MARKS_APART_SECONDS, ReadMark, mark_change, open_change_mark
-from .upkeep.outage import is_outage
+from .upkeep.outage import is_outage, lacks_schema
 from .url import SLOW_ANSWER_SECONDS, find_sqlite_file
 from .values import Values
 from .write_lock import WriteLock
@@ -439,7 +438,7 @@ def is_unavailable(error: Exception) -> bool:
 
 
 def _why_not_opened(url: str, error: DatabaseError) -> SchemaMissing | DatabaseUnusable:
-    if isinstance(error, ProgrammingError) or "no such table" in str(error.orig):
+    if lacks_schema(error):
         return SchemaMissing(
             f"the database has no usable schema ({error.orig}); run `alembic upgrade head`, or start with "
             "`incident-commander up`, which migrates"

@@ -20,7 +20,7 @@ from sqlalchemy.pool import ConnectionPoolEntry
 
 from incident_commander.core.store.dialect import ABANDONED_MS
 from incident_commander.core.store.pools import MAX_ENGINE_CONNECTIONS, ShrinkingPool
-from incident_commander.core.store.upkeep.outage import is_outage, summarise_database_error
+from incident_commander.core.store.upkeep.outage import is_outage, lacks_schema, summarise_database_error
 from incident_commander.core.store.upkeep.workflow_database import check_workflow_file
 from incident_commander.core.store.url import build_blocking_database_url, find_sqlite_file, make_folder
 from incident_commander.core.utilities.activity import Activity
@@ -193,7 +193,7 @@ class Engine:
         """Store a message for a workflow, regardless of which worker is running the workflow.
 
         After an update, the leader deletes each unfinished workflow and starts it again. A message that arrives in
-        between waits for the new workflow.
+        between waits for the new workflow. After a restore, it also waits for the leader to create the tables.
         """
 
         async def send_as_client() -> None:
@@ -205,8 +205,8 @@ class Engine:
             sending = DBOS.send_async(workflow, message, topic=topic) if self.launched else send_as_client()
             try:
                 return await sending
-            except dbos_error.DBOSNonExistentWorkflowError:
-                if time.monotonic() >= deadline:
+            except (dbos_error.DBOSNonExistentWorkflowError, DBAPIError) as error:
+                if time.monotonic() >= deadline or (isinstance(error, DBAPIError) and not lacks_schema(error)):
                     raise
                 await asyncio.sleep(_RESEND_SECONDS)
 

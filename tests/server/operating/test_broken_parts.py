@@ -11,11 +11,13 @@ from unittest.mock import AsyncMock, Mock
 import httpx
 import pytest
 from dbos import DBOS
+from sqlalchemy.exc import DBAPIError
 
 from incident_commander.bench.chaos.servers import open_http_receiver
 from incident_commander.fixes.consensus.keys import FileKeys
 from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.stage_context import load_record
+from incident_commander.incidents.workflows import engine as workflow_engine
 from incident_commander.incidents.workflows.engine import Engine
 from incident_commander.oncall.decisions.watcher import Watcher
 from incident_commander.server.cli.checks.machine import _workflow_database
@@ -261,3 +263,20 @@ async def test_the_engine_is_shut_down_even_if_it_is_cancelled_while_it_waits_fo
     engine._tasks.clear()
     async with engine.running("two", "1", AsyncMock(return_value=())):
         assert DBOS.executor_id == "two"
+
+
+@pytest.mark.usefixtures("processes")
+async def test_an_answer_waits_for_the_tables_of_a_new_workflow_database(tmp_path, monkeypatch):
+    send, errors = workflow_engine._send_with_client, []
+
+    def send_until_ready(*arguments):
+        if not errors:
+            with pytest.raises(DBAPIError, match="no such table") as raised:
+                send(*arguments)
+            errors.append(raised.value)
+            raise raised.value
+        errors.append(None)
+
+    monkeypatch.setattr(workflow_engine, "_send_with_client", send_until_ready)
+    await Engine(f"sqlite:///{tmp_path}/workflows.db").send("respond/inc-1", "approved", topic="approval")
+    assert errors[1:] == [None]

@@ -33,6 +33,11 @@ def is_outage(error: BaseException) -> bool:
     return isinstance(error, exc.TimeoutError) or (error.__cause__ is not None and is_outage(error.__cause__))
 
 
+def lacks_schema(error: exc.DBAPIError) -> bool:
+    """Return whether a statement failed because the database does not have its tables."""
+    return isinstance(error, exc.ProgrammingError) or "no such table" in str(error.orig)
+
+
 async def retry_during_outage(work: Callable[[], Awaitable[T]]) -> T:
     """Return the result of `work`, retrying it for as long as it fails because of an outage."""
     while True:
