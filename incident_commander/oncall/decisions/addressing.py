@@ -1,6 +1,6 @@
 """Combines an incident's due pages and its update into messages, so that each channel gets one message at a time."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
@@ -248,17 +248,22 @@ def mark_model_quotations(
     """Mark the messages that quote the model. People whose role is limited get a separate message that does not."""
     if opinion is None or not prepare_opinion_for_message(opinion, incident, may_quote=may_quote).conclusion.title:
         return list(addressed)
-    directory, divided = routing.directory, []
+    limited = {name for name in list_channels(addressed) if routing.directory.is_limited(routing.channels[name].person)}
+    return [
+        replace(envelope, quotes_model=not envelope.resets_pager) if envelope.channels.keys() - limited else envelope
+        for envelope in split_envelopes(addressed, limited)
+    ]
+
+
+def split_envelopes(addressed: Sequence[Envelope], names: Collection[str]) -> Iterator[Envelope]:
+    """Yield the envelopes, divided so that the channels with these names share none with other channels."""
     for envelope in addressed:
-        limited = {
-            name: to for name, to in envelope.channels.items() if directory.is_limited(routing.channels[name].person)
-        }
-        others = {name: to for name, to in envelope.channels.items() if name not in limited}
+        named = {name: steps for name, steps in envelope.channels.items() if name in names}
+        others = {name: steps for name, steps in envelope.channels.items() if name not in names}
         if others:
-            divided.append(replace(envelope, channels=others, quotes_model=not envelope.resets_pager))
-        if limited or not others:
-            divided.append(replace(envelope, channels=limited))
-    return divided
+            yield replace(envelope, channels=others)
+        if named or not others:
+            yield replace(envelope, channels=named)
 
 
 async def write_notifications(

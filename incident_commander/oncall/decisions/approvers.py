@@ -1,13 +1,16 @@
 """Finds somebody who can answer an approval request, if none of the people who are notified of it can."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
+from dataclasses import replace
 from datetime import datetime
 
 from incident_commander.core.fixes.approval_options import list_shown_options
+from incident_commander.core.oncall.notification import NotifiedState
 from incident_commander.core.record import IncidentRecord
 
 from ..routes.directory import Recipient, list_channels
 from ..routes.routing import Routing
+from .addressing import Envelope, split_envelopes
 from .fallback import list_on_call_recipients
 from .paging_plan import PagingPlan
 
@@ -33,6 +36,27 @@ def find_approvers_to_page(
         if approvers := [approver for approver in able if approver in preferred]:
             return approvers
     return [approver for approver in able if not routing.is_away(approver.name, now)] or able
+
+
+def name_approvers_to_others(
+    addressed: Sequence[Envelope], record: IncidentRecord, routing: Routing, before: NotifiedState | None
+) -> list[Envelope]:
+    """Give the people who may not approve a request a separate message, which names the notified people who may."""
+    able = _approvers(record, routing) if record.incident.status == "awaiting_approval" else []
+    notified = {*list_channels(addressed), *(before.channels if before else ())}
+    asked = tuple(person.name for person in able if any(name in notified for name in person.channels))
+    if not asked:
+        return list(addressed)
+    # Somebody without an account may answer in Slack, or with the operator token.
+    unable = {
+        name
+        for name in set(list_channels(addressed)).difference(list_channels(able))
+        if routing.directory.account_of(routing.channels[name].person)
+    }
+    return [
+        replace(envelope, approvers=envelope.approvers or asked) if unable & envelope.channels.keys() else envelope
+        for envelope in split_envelopes(addressed, unable)
+    ]
 
 
 def _approvers(record: IncidentRecord, routing: Routing) -> list[Recipient]:

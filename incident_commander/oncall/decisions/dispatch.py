@@ -32,7 +32,7 @@ from .addressing import (
     move_updates_to_ordinary_rules,
     write_notifications,
 )
-from .approvers import find_approvers_to_page
+from .approvers import find_approvers_to_page, name_approvers_to_others
 from .due_pages import compute_paging_plan
 from .history import PagingHistory
 from .later_alerts import LaterAlerts
@@ -137,6 +137,7 @@ async def prepare_dispatch(
             addressed = add_approver_envelopes(
                 addressed, find_approvers_to_page(record, paging, routing, channels, now), notified.severity
             )
+        addressed = name_approvers_to_others(addressed, record, routing, before)
         opinion = history.model_opinion(may_be_firing=not record.has_ended_by_itself, voted_plan=record.voted_plan)
         addressed = mark_model_quotations(addressed, opinion, incident, routing, may_quote=may_quote_model)
         for shown, group in split_by_log_access(addressed, record, routing):

@@ -82,3 +82,15 @@ async def test_a_written_fix_is_sent_to_an_approver_who_may_read_all_of_it(tmp_p
         await shop.fire("Errors")
         await offer_fix(shop.database, *write_fix((await shop.incident("Errors")).id, "rm /var/lib/app/lock"))
         assert await shop.settle() == [WAITING, asked("cy")]
+
+
+async def test_somebody_who_is_paged_beside_an_approver_is_not_asked_for_what_they_cannot_approve(tmp_path):
+    routes = 'routes = [{ notify = ["ana", "cy"], then = "ben", take_within_minutes = 5 }]'
+    async with team(tmp_path, routes) as shop:
+        await shop.give_roles(ana="approver:app, responder:checkout", ben="approver:app", cy="approver")
+        await shop.fire("Errors")
+        await offer_fix(shop.database, *write_fix((await shop.incident("Errors")).id, "rm /var/lib/app/lock"))
+        assert await shop.settle() == [WAITING, asked("cy")]
+        await shop.wait(300)
+        assert shop.attempts[-1].to == "ben"
+        assert "the request was also sent to cy." in shop.attempts[-1].message.body
