@@ -114,17 +114,25 @@ def _sentences(findings: Iterable[_Finding], outlook: OnCallOutlook, route: Rout
     """Return each distinct sentence once, with the first period to which it applies."""
     schedule = next((name for name in _names(outlook, route) if name in outlook.on_call.schedules), None)
     zone = outlook.on_call.zone(schedule) if schedule else ZoneInfo("UTC")
-    first_step = format_people(route.notify) if route.notify else ""
     sentences: dict[tuple[str, ...], str] = {}
     for text, group in groupby(findings, key=lambda each: each.text):
         if text and text not in sentences:
             own = list(group)
-            end = own[-1].end if own[-1].end < outlook.end or not outlook.is_open else None
-            scope = f"For {first_step}, " if first_step and not text[0].startswith(f"{first_step} ") else ""
+            # A route that has lost all its later steps does not get a backup again when the period ends.
+            has_end = route.then and (own[-1].end < outlook.end or not outlook.is_open)
+            end = own[-1].end if has_end else None
             sentences[text] = (
-                f"{scope}{text[0]} {format_schedule_period(own[0].start, end, zone, outlook.now)}{text[1]}"
+                f"{_format_scope(route, text[0])}{text[0]} "
+                f"{format_schedule_period(own[0].start, end, zone, outlook.now)}{text[1]}"
             )
     return list(sentences.values())
+
+
+def _format_scope(route: Route, sentence: str) -> str:
+    """Return the words that say which route a sentence is about, unless the sentence names its first step."""
+    first_step = format_people(route.notify) if route.notify else ""
+    is_named = sentence.startswith(f"{first_step} ") or sentence.endswith(f" for {first_step}")
+    return f"For {first_step}, " if first_step and not is_named else ""
 
 
 def _steps(outlook: OnCallOutlook, route: Route, absences: Sequence[CoveredPeriod], moment: datetime) -> _Steps:
