@@ -25,6 +25,8 @@ MAX_ATTEMPTS = 5
 """How often a change is tried if another change is saved while it is being validated."""
 MAX_FIRST_SETUP_AGE = timedelta(hours=1)
 """Until the first account is this old, admins are not notified of their own changes, because Setup makes many."""
+MORE_ACCESS = "gave Incident Commander more access"
+"""What the subject of an announcement says after the name of the person who made the change."""
 MAX_FIRST_ACCESS_EVENTS = 50
 """An installation whose ledger has this many changes of access is not new."""
 
@@ -103,17 +105,17 @@ class SectionEditor:
                 return
         raise NotSaved("Nothing was saved, because other admins are changing the configuration. Try again.")
 
-    async def record(self, unit: Unit, by: str, summary: str, *, widens: bool) -> None:
-        """Write a change to the ledger, and announce it if it gives more access."""
+    async def record(self, unit: Unit, by: str, summary: str, *, widens: bool, headline: str = MORE_ACCESS) -> None:
+        """Write a change to the ledger, and announce it under `headline` if it can give more access."""
         await record_settings_change(unit, by, summary)
         if widens:
-            await self.announce_widening(unit, by, summary)
+            await self.announce_widening(unit, by, summary, headline)
 
-    async def announce_widening(self, unit: Unit, by: str, summary: str) -> None:
+    async def announce_widening(self, unit: Unit, by: str, summary: str, headline: str = MORE_ACCESS) -> None:
         """Tell the admins that somebody has given more access. Telling that person too exposes a stolen session."""
         advice = f"If you did not expect this, review it at {self.settings.resolved_public_url()}/ops/settings."
         left_out = by if await self._is_first_setup(unit) else ""
-        await self.announce(unit, f"{by} gave Incident Commander more access", f"{by} {summary}. {advice}", left_out)
+        await self.announce(unit, f"{by} {headline}", f"{by} {summary}. {advice}", left_out)
 
     async def _is_first_setup(self, unit: Unit) -> bool:
         events = await unit.ledger.recent("access.changed", MAX_FIRST_ACCESS_EVENTS)

@@ -46,8 +46,8 @@ _HEADING = (
     "# For your editor, write the schema with `incident-commander config schema > incident-commander.schema.json`.",
 )
 _NOT_FRESH = (
-    "This change can give more access, so a personal token or an old session cannot make it. Use the operator token, "
-    "or run `incident-commander config apply` on the server."
+    "This change affects settings that control access, so a personal token or an old session cannot make it. "
+    "Use the operator token, or run `incident-commander config apply` on the server."
 )
 
 
@@ -170,7 +170,9 @@ class ConfigurationFile:
             await values.put(WRITTEN_REFERENCES, (await values.get(WRITTEN_REFERENCES) or {}) | planner.references)
             if not result.changes:
                 return result
-            await self.editor.record(unit, by, summary, widens=result.widens)
+            # Any change to these tables counts as widening, even if it only restricts.
+            headline = "changed settings that control access"
+            await self.editor.record(unit, by, summary, widens=result.widens, headline=headline)
         await self.refresh()
         return result.updated({"is_applied": True})
 

@@ -66,7 +66,11 @@ async def test_a_route_is_recognised_whatever_the_order_of_its_services(site):
 async def test_a_change_is_one_event_and_is_announced_only_if_it_widens_access(site):
     async def list_announcements():
         async with site.database.read() as unit:
-            return [waiting for waiting in (await unit.outbox.waiting()).values() if "more access" in str(waiting)]
+            return [
+                waiting
+                for waiting in (await unit.outbox.waiting()).values()
+                if "settings that control access" in str(waiting)
+            ]
 
     await site.apply('[accounts.ben]\nroles = ["admin"]')
     earlier = len(await site.events())
@@ -78,7 +82,8 @@ async def test_a_change_is_one_event_and_is_announced_only_if_it_widens_access(s
         "applied the configuration file, with 6 changes to routes and status",
         "applied the configuration file, with 1 change to policy",
     ]
-    assert len(await list_announcements()) == 1
+    (announcement,) = await list_announcements()
+    assert "more access" not in str(announcement)
     assert [rule["id"] for rule in (await site.tables())["policy"]["rules"]] == ["a"]
 
 
@@ -226,3 +231,10 @@ async def test_pruning_is_advised_only_for_what_it_would_delete(tmp_path):
     assert result.notes == (
         "These are kept although the file omits them: settings.memory. To delete them, use --prune.",
     )
+
+
+async def test_a_note_about_a_removed_backup_names_each_person_once_and_gives_no_end(site):
+    await site.apply('[[routes.routes]]\nservices = "web"\nnotify = "primary"\nthen = "ben"')
+    result = await site.apply('[[routes.routes]]\nservices = "web"\nnotify = "ana"', dry_run=True)
+    (note,) = [note for note in (*result.notes, *result.warnings) if "no longer be the backup" in note]
+    assert note.startswith("ben would no longer be the backup for ana starting ")

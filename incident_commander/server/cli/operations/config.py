@@ -148,7 +148,7 @@ def _print_plan(plan: ConfigurationResult) -> None:
     elif warnings:  # Scripts compare the output of such a run with "No changes."
         typer.echo("\n".join(warnings), err=True)
     if plan.widens:
-        remarks.append("Note: This change can give more access, so it is announced to the admins.")
+        remarks.append("Note: This change affects settings that control access, so it is announced to the admins.")
     if remarks:
         typer.echo("\n".join(("", *remarks, "") if plan.changes else remarks))
 
