@@ -154,8 +154,9 @@ def _rename_services(part: Topology, better: Mapping[str, ServiceName]) -> Topol
 
 
 def _merge_service(known: Service, other: Service) -> Service:
-    has_tier = known.known_tier is not None or other.known_tier is not None
-    return _merge_without_tier(known, other).with_tier(min(known.tier, other.tier) if has_tier else None)
+    """Combine two versions of a service. The first known tier applies, unless customers use the service directly."""
+    tier = other.known_tier if known.known_tier is None or other.tier <= 1 else known.known_tier
+    return _merge_without_tier(known, other).with_tier(tier)
 
 
 def _merge_without_tier(known: Service, other: Service) -> Service:

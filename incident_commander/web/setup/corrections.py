@@ -66,10 +66,8 @@ def add_saved_corrections(sources: Sources, saved: Statements) -> Sources:
         for name, about, value in claims
     )
     stated = convert_to_statements(each for each in renamed if each.subject not in decided).topology("Setup page")
-    tiers = {each.name: each.tier for each in file.services}  # merging would replace them with the default tier
-    services = tuple(each.updated({"tier": tiers.get(each.name, each.tier)}) for each in stated.services)
     # A correction adds or removes single calls, so it is no complete list.
-    corrections = _Stated(stated.updated({"services": services}).with_unknown_calls())
+    corrections = _Stated(stated.with_unknown_calls())
     return replace(sources, topology=(*sources.topology, corrections))
 
 

@@ -45,3 +45,10 @@ def test_a_rule_for_a_tier_adds_no_approver_for_a_service_whose_tier_is_unknown(
     policy = FilePolicy(name="test", approvers=("Ada", "Cy"), rules=(ASK, for_tier))
     restart = plan(Action(name="restart", target="shop"))
     assert policy.authorise(incident("inc-1"), restart, Circumstances(StillClock().at, TRACED)).approvers == ("Ada",)
+
+
+@pytest.mark.parametrize(("reported", "tier"), [(None, 3), (2, 3), (1, 1)])
+def test_a_declared_tier_yields_only_to_a_source_that_sees_customers_use_the_service(reported, tier):
+    declared = Statements.model_validate({"services": {"shop": {"tier": 3}}}).topology("the topology file")
+    source = Topology(services=(TRACED.services[0].with_tier(reported),))
+    assert [service.known_tier for service in merge_topologies((source, declared)).services] == [tier]
