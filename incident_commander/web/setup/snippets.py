@@ -14,7 +14,7 @@ NOTIFICATION_EXAMPLES = {
     "Webhook": "https://hooks.example.com/incidents",
 }
 
-AMTOOL = """amtool alert add TestAlert service=setup-test severity=warning \\
+AMTOOL = """amtool alert add TestAlert service=setup-test severity=critical \\
   --annotation=summary='"This is a test."' \\
   --alertmanager.url=http://localhost:9093"""
 
@@ -55,7 +55,7 @@ def build_prometheus_snippet(origin: str, *, with_secret: bool) -> str:
 def build_curl_command(origin: str, *, with_secret: bool) -> str:
     """Return a curl command that sends an alert."""
     secret = f"  -H 'Authorization: Bearer {SECRET}' \\\n" if with_secret else ""
-    body = '[{"labels": {"alertname": "TestAlert", "service": "setup-test", "severity": "warning"}}]'
+    body = '[{"labels": {"alertname": "TestAlert", "service": "setup-test", "severity": "critical"}}]'
     return f"curl {origin}/api/v2/alerts \\\n  -H 'Content-Type: application/json' \\\n{secret}  -d '{body}'"
 
 

@@ -90,8 +90,8 @@ def render_alerts_step() -> rx.Component:
             render_expandable(
                 "Send an alert through Alertmanager",
                 rx.el.p(
-                    "This command tests delivery from end to end. The test alert also reaches your other receivers, "
-                    "and resolves after 5 minutes."
+                    "This command tests delivery from end to end. The test alert is critical, so it pages whoever is "
+                    "on call at any hour. It also reaches your other receivers, and resolves after 5 minutes."
                 ),
                 render_command(snippets.AMTOOL, label="Command that sends an alert through Alertmanager"),
             ),
@@ -110,7 +110,7 @@ def render_alerts_step() -> rx.Component:
                         render_command(_fill_in_secret(snippets.SECRET), label="Alert secret"),
                     ),
                     rx.el.li(
-                        "To send an alert by hand:",
+                        "To send a critical test alert, which pages whoever is on call:",
                         render_command(_fill_in_secret(SetupState.curl), label="Command that sends an alert"),
                     ),
                     class_name="examples",
