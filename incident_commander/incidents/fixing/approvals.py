@@ -1,7 +1,7 @@
 """Handles approvals: pending requests, people's answers, and the plans that an answer covers or changes."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -159,11 +159,11 @@ class Approvals:
         self._catalogue = catalogue
         self._deliver = deliver
 
-    async def pending(self) -> tuple[PendingApproval, ...]:
-        """Return all waiting approval requests, oldest first."""
+    async def pending(self, within: Sequence[str] | None = None) -> tuple[PendingApproval, ...]:
+        """Return the waiting approval requests, oldest first. `within` limits them to these services' incidents."""
         async with self._database.read() as unit:
             waiting = await unit.incidents.page(
-                limit=MAX_PENDING_APPROVALS, statuses=("awaiting_approval",), with_fixes=True
+                limit=MAX_PENDING_APPROVALS, statuses=("awaiting_approval",), within=within, with_fixes=True
             )
             found = [await self._pending(unit, incident) for incident in reversed(waiting)]
         return tuple(await asyncio.gather(*(self._apply_present_policy(*request) for request in found if request)))

@@ -27,6 +27,7 @@ from incident_commander.web.views.pages.loading import Pages
 from tests.web.api.test_operators import address
 from tests.web.views.pages.test_risks import filling_disk, pages_with
 
+from ...web.views.pages.written_fixes import offer_fix, write_fix
 from .team import team_in
 
 assert app, "importing the pages defines every handler"
@@ -244,3 +245,13 @@ async def test_a_team_handles_only_the_risks_of_its_services_on_the_page(team, p
     allowed = [await passes(client, "RiskState.command", risk=f"risk-{name}") for name in ("cart", "billing", "none")]
     assert allowed == [True, False, False]
     assert not await passes(client, "RiskState.switch")
+
+
+async def test_a_limited_role_lists_the_approval_requests_of_its_own_services(team):
+    own, other = [await team.incident(service) for service in ("checkout", "billing")]
+    for incident in (own, other):
+        await offer_fix(team.commander.database, *write_fix(incident, "rm /var/lib/app/secret-lock"))
+    for client, incidents in ((await team.member("approver:checkout"), {own}), (team.operator, {own, other})):
+        answer = await client.get("/api/approvals")
+        assert {request["incident_id"] for request in answer.json()["approvals"]} == incidents
+        assert other in incidents or "secret-lock" not in answer.text

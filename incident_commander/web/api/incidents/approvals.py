@@ -23,7 +23,7 @@ MAX_ARGUMENTS = 20
 
 
 class Pending(BaseModel):
-    """All open approval requests, the oldest first."""
+    """The open approval requests of the incidents that the caller may read, the oldest first."""
 
     approvals: tuple[PendingApproval, ...]
 
@@ -79,8 +79,8 @@ def build_approvals_router(services: ApiServices) -> JsonBodyRouter:
     router = JsonBodyRouter(tags=["approvals"])
 
     @router.get("/api/approvals", responses={503: {"model": Problem}}, summary="The open approval requests")
-    async def approvals() -> Pending:
-        return Pending(approvals=await services.operations.approvals.pending())
+    async def approvals(request: Request) -> Pending:
+        return Pending(approvals=await services.operations.approvals.pending(request.user.rights.within("read")))
 
     @router.post(
         "/api/incidents/{incident_id}/approval",
