@@ -4,17 +4,16 @@ Each decision is remembered for future grouping.
 """
 
 import secrets
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from itertools import product
 
 from incident_commander.core.alert import SEVERITIES, Alert, is_worse
 from incident_commander.core.base import Fingerprint, IncidentId, JsonObject
 from incident_commander.core.event import EventKind
 from incident_commander.core.incident import Incident
 from incident_commander.core.reason_codes import CodedReason, ReasonCode, read_coded_reason
-from incident_commander.core.store import Database, GroupingDecision, Relation, StoredAlert, Unit
+from incident_commander.core.store import Database, StoredAlert, Unit
 from incident_commander.core.store.manual_changes import record_manual_change, record_manual_reopening
 from incident_commander.core.store.merges import find_successors
 from incident_commander.core.store.repositories.pins import copy_pins
@@ -23,20 +22,12 @@ from incident_commander.core.texts.wording import add_reason
 from incident_commander.core.utilities.grouping import group_by
 
 from ..words.severity import UNSTATED
-from .correlation import CallPaths
 from .events import AlertEvents, GroupingContext
-from .matching import identify_alert_subject
+from .learning import learn_grouping
 from .placement import AlertPlacement
-from .relations import RELATIONS, GroupingSubject, get_grouping_key_kind, infer_relation
 from .separation import is_separated, record_separation
 from .start import Onset, compute_incident_start, move_incident_start
 from .upkeep import store_grouping_keys
-
-_MAX_RULE_PAIRS = 100
-"""The maximum number of alert rule pairs that are stored for one manual grouping decision.
-
-This allows ten rules in each of the two groups of alerts. More rules than that indicate an alert storm.
-"""
 
 MAX_RETURNED_ALERTS = 1000
 """The most alerts for which a merge can be undone. They move in one transaction, which new alerts have to wait for."""
@@ -96,7 +87,7 @@ async def merge_into_incident(
             batch = await assumptions.restored(unit, await unit.alerts.stored_of_incident(merged))
             if learn and batch:
                 staying = await unit.alerts.stored_of_incident(into)
-                await _learn(unit, context, batch, staying, by=by, reason=reason, together=True)
+                await learn_grouping(unit, context, batch, staying, by=by, reason=reason, together=True)
                 learn = False
             if await is_separated(unit, merged):
                 await record_separation(unit, into)
@@ -148,7 +139,7 @@ async def undo_merge(
         if not fingerprints:
             raise CannotRegroup("the merge cannot be undone, because its alerts have since been moved or archived")
         moved, staying = await _taken_out(unit, holder_id, fingerprints)
-        await _learn(unit, context, moved, staying, by=by, reason=reason, together=False)
+        await learn_grouping(unit, context, moved, staying, by=by, reason=reason, together=False)
         is_firing = any(stored.alert.status == "firing" for stored in moved)
         why = add_reason(f"{by} undid the merge", reason)
         await record_manual_reopening(unit, incident, by, why, is_firing=is_firing, held_open=not is_firing)
@@ -225,8 +216,8 @@ async def move_to_incident(
         source = await _real(unit, incident_id)
         moved, staying = await _taken_out(unit, incident_id, [fingerprint])
         joining = await unit.alerts.stored_of_incident(to)
-        await _learn(unit, context, moved, joining, by=by, reason=reason, together=True)
-        await _learn(unit, context, moved, staying, by=by, reason=reason, together=False)
+        await learn_grouping(unit, context, moved, joining, by=by, reason=reason, together=True)
+        await learn_grouping(unit, context, moved, staying, by=by, reason=reason, together=False)
         await _move_to(unit, context, moved[0], to, add_reason(f"{by} moved it here from {incident_id}", reason))
         await _record_moved(unit, context, source, moved, to, by=by, reason=reason, any_left=bool(staying))
         return await unit.incidents.get(to)
@@ -252,7 +243,7 @@ async def split_off_incident(
         moved, staying = await _taken_out(unit, incident_id, fingerprints)
         if not staying:
             raise CannotRegroup(f"no alert would stay in incident {incident_id!r}; select fewer alerts")
-        await _learn(unit, context, moved, staying, by=by, reason=reason, together=False)
+        await learn_grouping(unit, context, moved, staying, by=by, reason=reason, together=False)
         to: IncidentId | None = None
         for stored in moved:
             to = await _move_to(unit, context, stored, to, add_reason(f"{by} split it from {incident_id}", reason))
@@ -468,39 +459,3 @@ async def _close(
         payload: JsonObject = {"from": incident.status, "to": "closed", "reason": reason, **coded.fields()}
         key = f"{incident.id}/regrouped/{context.now.isoformat()}"
         AlertEvents(unit, context).append(key, "incident.status_changed", incident.id, payload, by)
-
-
-async def _learn(
-    unit: Unit,
-    context: GroupingContext,
-    moved: Sequence[StoredAlert],
-    others: Sequence[StoredAlert],
-    *,
-    by: str,
-    reason: str,
-    together: bool,
-) -> None:
-    """Store a manual grouping decision for every combination of a rule in `moved` and a rule in `others`.
-
-    Each stored decision includes how the two alerts were related, and whether they belong together.
-    """
-    pairs = list(product(_one_of_each_rule(moved, context.paths), _one_of_each_rule(others, context.paths)))
-    for one, other in pairs[:_MAX_RULE_PAIRS]:
-        rules, relation = (one.alert.name, other.alert.name), _relation(one, other)
-        decision = GroupingDecision(rules, relation, together=together, by=by, reason=reason, at=context.now)
-        await unit.grouping_decisions.save(decision)
-
-
-def _one_of_each_rule(alerts: Iterable[StoredAlert], paths: CallPaths) -> list[GroupingSubject]:
-    # Nothing is learnt from a limited role's declaration, whose title may be the name of another team's rule.
-    learnable = (stored.alert for stored in alerts if not stored.alert.is_limited_declaration)
-    return list({alert.name: identify_alert_subject(alert, paths) for alert in learnable}.values())
-
-
-def _relation(one: GroupingSubject, other: GroupingSubject) -> Relation:
-    """Return the closest relation between two alerts."""
-    # All alerts of one rule have the same `member` key. It relates them to the rule's group, but not to each other.
-    common = {key for key in one.keys.own if key in other.keys.own and get_grouping_key_kind(key) != "member"}
-    shared = common | ({*one.keys.own} & {*other.keys.asked}) | ({*one.keys.asked} & {*other.keys.own})
-    found = {infer_relation(key, {*one.about.names} & {*other.about.names}) for key in shared}
-    return min(found, key=RELATIONS.index, default="time")
