@@ -118,3 +118,31 @@ def test_reports_the_same_error_rate_however_it_is_measured(metric: str, unit: s
     origin = find_observed_origin(metrics, GRAPH, EDGE, ONSET, END)
     assert origin is not None
     assert "The error rate of edge rose from 0.4% to 25%." in origin.clues[EDGE].what
+
+
+def failing_with_gap(dependency_errors: float, calls_in_gap: float) -> list[MetricSeries]:
+    """Return the metrics of a caller that fails completely in the second half of its problem, when `api` has a gap."""
+    gap = slice(BEGUN + 20, N)
+    edge, api, calls = raised(0.001, 0.4, 1), raised(0.001, dependency_errors, 2), level(50, N, 3)
+    edge[gap], api[gap], calls[gap] = 1.0, np.nan, calls_in_gap
+    api[BEGUN + 19] = 0.0005 + dependency_errors
+    return [
+        series(EDGE, "error_rate", "ratio", edge),
+        series(EDGE, "requests", "per_second", level(50, N, 4)),
+        series(API, "error_rate", "ratio", api),
+        series(API, "requests", "per_second", calls),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("dependency_errors", "calls_in_gap", "is_blamed"),
+    [(0.4, np.nan, {}), (0.0, np.nan, {EDGE: True}), (0.0, 0.0, {EDGE: True, API: False})],
+    ids=["failing before the gap", "healthy before the gap", "no longer called"],
+)
+def test_a_gap_in_the_metrics_of_a_dependency_does_not_rule_it_out(
+    dependency_errors: float, calls_in_gap: float, is_blamed: dict[ServiceName, bool]
+) -> None:
+    metrics = failing_with_gap(dependency_errors, calls_in_gap)
+    origin = find_observed_origin(metrics, GRAPH, EDGE, ONSET + 10 * STEP, END)
+    assert origin is not None
+    assert {service: clue.strength > 0 for service, clue in origin.clues.items()} == is_blamed

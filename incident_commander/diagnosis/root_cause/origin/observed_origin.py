@@ -4,17 +4,23 @@ import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+import numpy as np
+
 from incident_commander.core.base import ServiceName
-from incident_commander.core.telemetry import MetricSeries
+from incident_commander.core.telemetry import FloatArray, MetricSeries
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.clues import Clue
 
-from .excess_errors import CallMetrics, Harm
+from .excess_errors import CallMetrics, Harm, compute_sample_severity
 from .localisation import BlamedNode, Localisation, localise_origin
 from .metric_tables import build_error_table, build_latency_table, build_time_grid
 
 _RULED_OUT_BLAME_SHARE = 0.08
 """A service is ruled out if its blame is at most this fraction of the average blame per service."""
+_MAX_UNMEASURED_SHARE = 0.25
+"""The share of the problem that may fall into gaps in a service's metrics. It allows for a few missed scrapes."""
+_USUAL_QUANTILE = 0.95
+"""The quantile of the reference period above which a value is abnormal. That period may include the first failures."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +31,7 @@ class ObservedOrigin:
         symptom: The kind of metric that was analysed, which is latency or errors.
         localisation: The ranking, which has no suspects if nothing is unusual.
         clues: One clue for the alerting service and one for each dependency that has metrics. Empty if there are
-            no suspects.
+            no suspects. A clue that a gap in the metrics may have caused is left out.
     """
 
     symptom: Harm
@@ -88,7 +94,37 @@ def _clues(
         else:
             what = f"{suspect.probability:.0%} of the problem in {alerting} originates in {service}."
         clues[service] = Clue("metrics", what, strength)
-    return clues
+    return _remove_clues_from_gaps(clues, table, graph, alerting)
+
+
+def _remove_clues_from_gaps(
+    clues: dict[ServiceName, Clue], table: CallMetrics, graph: CallGraph, alerting: ServiceName
+) -> dict[ServiceName, Clue]:
+    """Return the clues without those that take a gap in the metrics of a dependency for a sign of its health.
+
+    Such a dependency is not ruled out. If it was abnormal when its metrics stopped, it probably went on to fail
+    completely, so the blame that is left for its callers says nothing either.
+    """
+    alerting_values = table.window[:, table.nodes.index(alerting)]
+    severity = compute_sample_severity(alerting_values, float(np.nanmin(alerting_values)))
+    unknown: set[ServiceName] = set()
+    for service in (service for service, clue in clues.items() if clue.strength < 0):
+        column = table.nodes.index(service)
+        # A service that is no longer called has no latency or error ratio either, but its calls are still counted.
+        is_gap = np.isnan(table.window[:, column]) & np.isnan(table.window_calls[:, column])
+        if severity[is_gap].sum() > _MAX_UNMEASURED_SHARE * severity.sum():
+            was_abnormal = _was_abnormal_before_gaps(table.reference[:, column], table.window[:, column])
+            unknown.update((service, *graph.dependents(service)) if was_abnormal else (service,))
+    return {service: clue for service, clue in clues.items() if service not in unknown}
+
+
+def _was_abnormal_before_gaps(reference: FloatArray, window: FloatArray) -> bool:
+    """Return whether a service's last values before the gaps in a window were above its usual range."""
+    last_values = window[:-1][np.isfinite(window[:-1]) & np.isnan(window[1:])]
+    usual_values = reference[np.isfinite(reference)]
+    return bool(
+        last_values.size and usual_values.size and np.median(last_values) > np.quantile(usual_values, _USUAL_QUANTILE)
+    )
 
 
 def _clue_strength(probability: float, service_count: int) -> float:
