@@ -94,6 +94,7 @@ class Observation:
         message: One of the log lines or error messages that show it, in full. It is untrusted, and may hold secrets.
         content, link: For a change on a host, how it could show and how it does. See `change_links.py`.
         exit_title: For a service that is down, a title that says how it ended, if its host knows that.
+        was_killed: For a service that is down, whether it was killed from outside and did not end by itself.
     """
 
     kind: str
@@ -117,6 +118,7 @@ class Observation:
     still_runs: bool = False
     between: tuple[ServiceName, ...] = ()
     exit_title: str = ""
+    was_killed: bool = False
 
     @property
     def claim(self) -> str:

@@ -153,7 +153,7 @@ def _clues_about(candidate: Candidate, context: CauseContext) -> Iterator[RuleCl
 def _specific_fault(candidate: Candidate, context: CauseContext) -> FaultKind:
     """Return a candidate's kind of fault. If its metrics do not identify one, a change or the traces may."""
     review = context.blamed_change(candidate.service)
-    if review and candidate.fault in _FAULTS_A_CHANGE_EXPLAINS:
+    if review and candidate.fault in _FAULTS_A_CHANGE_EXPLAINS and not _was_killed(candidate, context):
         is_setting = review.change.kind == "config" and changes_only_settings(review.change)
         return "bad_config" if is_setting else "bad_deploy"
     requests = context.requests
@@ -161,6 +161,12 @@ def _specific_fault(candidate: Candidate, context: CauseContext) -> FaultKind:
     if candidate.fault == "unknown" and stalls_on_the_way:
         return "network_fault"
     return candidate.fault
+
+
+def _was_killed(candidate: Candidate, context: CauseContext) -> bool:
+    """Return whether a service is down because it was killed. A change is then a suspect, but not the known reason."""
+    kills = (seen for seen in context.reading.observations if seen.was_killed and seen.is_ongoing)
+    return candidate.fault == "service_down" and any(kill.about == candidate.service for kill in kills)
 
 
 def _with_unlinked_behind(suspects: list[SuspectedCause], weights: Weights) -> list[SuspectedCause]:

@@ -1,8 +1,9 @@
 """A release on a host is the cause only if its service fails with it, and a full disk names its writer."""
 
+import numpy as np
 import pytest
 
-from incident_commander.core.telemetry import Service, Topology, Window
+from incident_commander.core.telemetry import Change, MetricSeries, Service, Topology, Window
 from incident_commander.platforms.hosts.telemetry.changes import list_host_changes
 
 from .test_hosts import NOW, at, diagnose, edit, errors, examined_file, host, stop
@@ -41,6 +42,24 @@ def test_a_kill_right_after_a_release_is_blamed_on_it_only_if_the_new_code_was_r
     killed = [stop("worker", reason="signal SIGKILL")]
     cause = diagnose(host("worker", {"state": "failed"}, releases=[release], service_events=killed)).cause
     assert (cause.defect.check == "released") is is_blamed
+
+
+@pytest.mark.parametrize(
+    ("reason", "fault"),
+    [("signal SIGKILL", "service_down"), ("signal SIGSEGV", "bad_deploy"), ("exit-code 1", "bad_deploy")],
+)
+def test_a_reported_deployment_explains_a_crash_but_is_only_a_suspect_for_a_kill(reason, fault):
+    deployment = Change(at=at(-130), service="worker", kind="deploy", reference="1.1", summary="worker 1.1 is live")
+    worker = host("worker", {"state": "failed"}, service_events=[stop("worker", reason=reason)])
+    up = np.where(np.arange(-3600, 30, 10) < -56, 1.0, 0.0)
+    instances = MetricSeries("worker", "instances", "count", at(-3600).timestamp() + 10.0 * np.arange(up.size), up)
+
+    found = diagnose(worker, alerting="worker", changes=(deployment,), series=(instances,))
+
+    assert (found.cause.fault, found.cause.change) == (fault, "1.1")
+    assert found.title == (
+        "worker is down after release 1.1" if fault == "service_down" else "release 1.1 broke worker"
+    )
 
 
 def test_a_harmless_release_is_only_listed():

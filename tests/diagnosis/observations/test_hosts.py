@@ -64,7 +64,7 @@ def errors(service, message):
 COMPLAINTS = errors("worker", "cannot use /etc/worker/app.conf")
 
 
-def diagnose(*hosts, logs=(), topology=TOPOLOGY, metrics=(), alerting="proxy"):
+def diagnose(*hosts, logs=(), topology=TOPOLOGY, metrics=(), alerting="proxy", changes=(), series=()):
     others = [host(service) for service, name in HOSTS.items() if name not in {each.name for each in hosts}]
     routine = [LogRecord(at(seconds), name, "INFO", "ok") for seconds in range(-3000, -100, 100) for name in HOSTS]
     telemetry = Observations(
@@ -75,6 +75,8 @@ def diagnose(*hosts, logs=(), topology=TOPOLOGY, metrics=(), alerting="proxy"):
         discovered=metrics,
         alerts=(AlertSignal("SiteErrors", alerting, ALERT),),
         hosts=(*hosts, *others),
+        changes=changes,
+        metrics=series,
     )
     return analyse_incident(telemetry, {alerting: ALERT}).diagnosis
 

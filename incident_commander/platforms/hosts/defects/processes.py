@@ -33,6 +33,8 @@ _MAX_FAILED_START_SECONDS = 60.0
 _MAX_TITLE_TIME_ERROR = timedelta(minutes=1)
 """A title gives the time of an exit in whole minutes, so it must be known this exactly."""
 _STARTS_AND_STOPS = ("started", "restarted", "stopped")
+_KILLED = "signal SIGKILL"
+"""Unlike SIGSEGV or SIGABRT, this signal comes from outside the process."""
 _EXIT_REASONS = {
     "exit-code": "{it} exited with status {}",
     "signal": "{it} was killed by {}",
@@ -55,12 +57,21 @@ def observe_stopped_services(view: HostView) -> Iterator[Observation]:
             what += _last_error(stop, component, view)
             advice = _advise_start(service, view) if until is None else None
             down = view.observation("down", component, what, since, view.fit_of_state(since, until), advice)
-            yield _mark_end(replace(down, exit_title=_describe_exit(component, stop.reason, stop)), until)
+            yield _mark_end(
+                replace(
+                    down, exit_title=_describe_exit(component, stop.reason, stop), was_killed=stop.reason == _KILLED
+                ),
+                until,
+            )
         if service.state == "failed":
             what = f"{subject} has failed{_because(service.exit_reason)} and is not running"
             advice = _advise_start(service, view)
             down = view.observation("down", component, what, view.period.onset, _UNDATED_FACTOR, advice)
-            yield replace(down, exit_title=_describe_exit(component, service.exit_reason))
+            yield replace(
+                down,
+                exit_title=_describe_exit(component, service.exit_reason),
+                was_killed=service.exit_reason == _KILLED,
+            )
 
 
 def observe_suspended_services(view: HostView) -> Iterator[Observation]:
