@@ -52,6 +52,9 @@ def _tasks(record: IncidentRecord, cause: StoryCause) -> Iterator[str]:
 
 
 def _tasks_for_cause(cause: StoryCause, incident: Incident) -> Iterator[str]:
+    if cause.certainty == "likely" and incident.status == "resolved":
+        # This is a task of its own, so that the others keep their text, and thus their IDs, once it is done.
+        yield "Confirm or correct the cause first. It is likely, but the fix did not prove it."
     if not cause.is_known:
         yield "Write down the root cause in this postmortem, and decide how to prevent it."
     elif usual_tasks := get_fault_text(cause.fault or "unknown").follow_ups:

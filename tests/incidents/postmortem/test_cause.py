@@ -166,3 +166,12 @@ def test_resolving_after_a_verified_fix_does_not_credit_the_person_with_the_fix(
     record = ledger.set_status("open", "The incident is held open.").close().record
     postmortem = write_postmortem(record.incident, record.events)
     assert ("Ana resolved it." in postmortem, "by hand" in postmortem) == (True, False)
+
+
+@pytest.mark.parametrize(("service", "is_in_doubt"), [("checkout", False), ("search", True)])
+def test_the_tasks_ask_to_confirm_a_cause_that_the_fix_did_not_remove(service, is_in_doubt):
+    diagnosis = RELEASE.updated({"hypotheses": (RELEASE.cause.updated({"service": service}),)})
+    ledger = Ledger().diagnose(diagnosis).vote(ROLLBACK)
+    ledger.run(ledger.answer("approved")).verify(works=True)
+    written = write_postmortem(ledger.incident, ledger.events)
+    assert ("- [ ] Confirm or correct the cause first." in written) is is_in_doubt
