@@ -315,6 +315,14 @@ def _mask_link(reference: str) -> str:
     return redact_secrets(reference) if "://" in reference else reference
 
 
+def is_summary_reference(reference: str) -> bool:
+    """Return whether a change's reference is its summary, which stands in if its sender gave no version.
+
+    A name has at most two words, as in `checkout 4.2`.
+    """
+    return len(reference.split()) > 2
+
+
 class Change(Value):
     """A change that a person or a pipeline made, such as a deployment or a configuration update.
 

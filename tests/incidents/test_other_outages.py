@@ -85,7 +85,7 @@ async def test_the_fault_of_another_incident_does_not_displace_a_release_of_the_
 async def test_an_alert_without_an_explanation_names_the_other_incident(read_case):
     found = examine(await read_case(two_outages(has_release=False), other_incident())).diagnosis
     assert "cart" not in found.model_dump_json()
-    assert found.next_question.endswith("related to inc-other, whose services were not examined here.")
+    assert found.next_question.endswith("related to incident inc-other, whose services were not examined here.")
 
 
 async def test_many_other_incidents_are_counted_instead_of_named(read_case):

@@ -6,7 +6,7 @@ from itertools import chain
 from incident_commander.core.diagnosis.findings import Hypothesis
 from incident_commander.core.fixes.lasting import SuspectedRelease
 from incident_commander.core.kubernetes import Workload
-from incident_commander.core.telemetry import Change, GitOps, Observations
+from incident_commander.core.telemetry import Change, GitOps, Observations, is_summary_reference
 
 from .managers import convert_gitops_to_manager, describe_manager, find_gitops_owner
 
@@ -74,6 +74,13 @@ def choose_release(reports: list[Change]) -> SuspectedRelease | None:
         return None
     bad = gitops.commit or gitops.built_from
     return SuspectedRelease(repository=gitops.repository, good=gitops.previous_commit, bad=bad)
+
+
+def format_change_reference(reference: str) -> str:
+    """Return a change's reference as a name for a sentence. An ID is shortened, but words are not cut."""
+    if is_summary_reference(reference):
+        return f'"{reference}"'
+    return reference if " " in reference else reference[:SHORT_HASH_LENGTH]
 
 
 def _shorten_revision(revision: str) -> str:

@@ -19,7 +19,7 @@ from .explanations import TOO_LITTLE_EVIDENCE
 from .failed_rollouts import has_failed_at_start
 from .in_effect import find_changed_services
 from .problem import AssessedProblem
-from .reverting import SHORT_HASH_LENGTH
+from .reverting import format_change_reference
 from .scoring import MIN_BLAMED_SCORE, ChangeSuspicion
 from .suspicion import find_change_by_elimination, rank_suspected_changes
 
@@ -164,7 +164,9 @@ def _other_reviews(
             continue
         reason = suspicion.reason
         if suspicion.is_blamed:
-            reason += f" However, {cause.applied.change.reference[:SHORT_HASH_LENGTH]} explains the problem better."
+            reason += (
+                f" However, {format_change_reference(cause.applied.change.reference)} explains the problem better."
+            )
         yield _unblamed_review(suspicion, problem, reason)
 
 

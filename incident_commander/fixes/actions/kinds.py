@@ -6,7 +6,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, FaultKind
 from incident_commander.core.fixes.plan import Action, Argument, Plan
 from incident_commander.core.fixes.runbooks import RunbookTerms, format_parameter_value, parse_parameter_values
-from incident_commander.core.telemetry import Observations
+from incident_commander.core.telemetry import Observations, is_summary_reference
 from incident_commander.core.texts.wording import (
     format_aws_setting_value,
     format_identifier,
@@ -62,8 +62,9 @@ class RollbackKind(ActionKind):
     def describe(self, action: Action) -> str:
         if earlier := action.earlier_release:
             return f"{self.spec.verb} {action.target}" + (f" to {earlier.name}" if earlier.name else "")
+        reference = str(action.arguments.get("reference", ""))
         # A reference often repeats the name of its service, as in `checkout 1.1`.
-        release = str(action.arguments.get("reference", "")).removeprefix(f"{action.target} ")
+        release = f'"{reference}"' if is_summary_reference(reference) else reference.removeprefix(f"{action.target} ")
         if not release:
             return super().describe(action.updated({"arguments": {"direction": action.arguments.get("direction", "")}}))
         verb = "Roll forward to" if action.arguments.get("direction") == "forward" else self.spec.verb

@@ -64,6 +64,6 @@ def build_deployment_command(origin: str, *, with_secret: bool) -> str:
     secret = f"  -H 'Authorization: Bearer {SECRET}' \\\n" if with_secret else ""
     body = """{
   "routing_key": "0123456789abcdef0123456789abcdef",
-  "payload": {"summary": "checkout 4.2 is live", "custom_details": {"service": "checkout"}}
+  "payload": {"summary": "checkout 4.2 is live", "custom_details": {"service": "checkout", "version": "4.2"}}
 }"""
     return f"curl {origin}/v2/change/enqueue \\\n{secret}  -d '{body}'"

@@ -252,6 +252,7 @@ def test_quantities_carry_their_unit(value: float, unit: str, text: str) -> None
     ("arguments", "text"),
     [
         ({"direction": "back", "reference": "41c9e2"}, "Roll back release 41c9e2 of checkout-api"),
+        ({"reference": "checkout-api 1.1 is live"}, 'Roll back release "checkout-api 1.1 is live" of checkout-api'),
         ({"reference": "checkout-api 1.1"}, "Roll back release 1.1 of checkout-api"),
         ({"direction": "forward", "reference": "41c9e2"}, "Roll forward to release 41c9e2 of checkout-api"),
         ({}, "Roll back checkout-api"),

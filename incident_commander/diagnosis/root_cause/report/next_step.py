@@ -5,7 +5,7 @@ from incident_commander.core.marks import has_kind
 from incident_commander.core.texts.diagnosis_texts import CHECK_THE_ALERT
 from incident_commander.core.texts.fault_texts import format_hypothesis_phrase, get_fault_text
 from incident_commander.core.texts.wording import join_with_and
-from incident_commander.diagnosis.changes.reverting import SHORT_HASH_LENGTH, describe_revert_step
+from incident_commander.diagnosis.changes.reverting import describe_revert_step, format_change_reference
 from incident_commander.diagnosis.meaning.observation_kinds import get_observation_kind
 
 from ..confidence import LIKELY, Confidence
@@ -135,7 +135,7 @@ def _step_for_cause(top: Hypothesis, ranking: Ranking) -> str:
             return f"Rule out {format_hypothesis_phrase(rival)}, which is also a possible cause."
     if top.change is not None:
         return (
-            f"Check that {top.service} recovers once {top.change[:SHORT_HASH_LENGTH]} is rolled back, and find "
+            f"Check that {top.service} recovers once {format_change_reference(top.change)} is rolled back, and find "
             "out which test would have caught the problem."
         )
     step = get_fault_text(top.fault).next_step.replace("SERVICE", top.service)
@@ -166,5 +166,6 @@ def _other_incidents(cause: Hypothesis | None, reading: IncidentReading) -> str:
     if len(incident_ids) > _MAX_LISTED_INCIDENTS:  # A few IDs out of many would only be in the way.
         return f"The services of {len(incident_ids)} other incidents were not examined here."
     return (
-        f"Check whether this alert is related to {join_with_and(incident_ids)}, whose services were not examined here."
+        f"Check whether this alert is related to {join_with_and([f'incident {each}' for each in incident_ids])}, "
+        "whose services were not examined here."
     )

@@ -6,7 +6,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.marks import mark_text
 from incident_commander.diagnosis.call_graph import CallGraph
 from incident_commander.diagnosis.changes.releases.judging import RIVAL, JudgedRelease
-from incident_commander.diagnosis.changes.reverting import SHORT_HASH_LENGTH
+from incident_commander.diagnosis.changes.reverting import format_change_reference
 from incident_commander.diagnosis.changes.review import ChangeReview
 from incident_commander.diagnosis.clues import SUPPORTING, Clue
 from incident_commander.diagnosis.words import describe_deviation
@@ -90,7 +90,7 @@ def _clue_of(review: ChangeReview) -> Clue:
     has_diff = any(line.startswith(("+", "-")) for line in change.detail.splitlines())
     if has_diff and review.does and change.summary not in review.does:  # Unlike its diff, its summary is public.
         mark_text("quotation", review.does, review.landed or review.service)
-    name = change.reference if change.kind == "flag" else change.reference[:SHORT_HASH_LENGTH]
+    name = change.reference if change.kind == "flag" else format_change_reference(change.reference)
     subject = f"{name} by {change.author}" if change.author else name
     if change.call and not change.call.name:  # Without a recorded call, it has neither an ID nor a known author.
         subject = f"of {review.landed or review.service}"
