@@ -14,6 +14,7 @@ from incident_commander.core.health import SETUP_PATH
 from incident_commander.core.settings import Settings, get_setting_variable, read_settings
 from incident_commander.core.store import Database, upgrade_schema
 from incident_commander.core.store.migrations import has_schema
+from incident_commander.oncall.routes.stored import find_usable_routes
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.setup.changes import SettingsEditor
 from incident_commander.web.setup.checks import SourceDiscovery, discover_services
@@ -111,6 +112,9 @@ def _write_starter_files(
     services = sorted({*found.services, *filter(None, map(str.strip, added))})
     is_unreadable = found.has_failures and not services
     files = _policy_only() if is_unreadable else build_starter_files(services, found.coverage.topology)
+    if find_usable_routes(read_saved_settings(read_settings())) is not None:
+        typer.echo("routes.toml was not written, because it would replace the on-call routes that are already saved.")
+        files = tuple(each for each in files if each.setting != "notify_file")
     written = [each for each in files if _write(folder / each.name, each.text, overwrite=overwrite, asks=asks)]
     return written, is_unreadable
 
@@ -272,8 +276,8 @@ def _print_next_steps(settings: Settings, folder: Path, written: Sequence[Starte
     )
     if written:
         typer.echo(
-            "\nThe files are optional, and the browser cannot edit a section that a file defines. To use them, review "
-            "them, add these lines to .env and restart the server:\n"
+            "\nThe files are optional. A file takes precedence over what you save in the browser, which then cannot "
+            "edit that section. To use them, review them, add these lines to .env and restart the server:\n"
         )
         for each in written:
             path = json.dumps(str((folder / each.name).resolve()), ensure_ascii=False)

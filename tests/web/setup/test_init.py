@@ -6,11 +6,14 @@ import json
 import pytest
 from typer.testing import CliRunner
 
+from incident_commander.core.settings import read_settings
 from incident_commander.core.telemetry import Inference, Service, Topology
 from incident_commander.fixes.policy.policy_file import load_policy
 from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.oncall.routes.routing_file import load_routing
+from incident_commander.oncall.routes.stored import RoutesVersion, encrypt_route_versions, write_routes
 from incident_commander.server.cli import build_command_line
+from incident_commander.server.operating.saved_settings import open_existing_database
 from incident_commander.telemetry.sources import Sources
 from incident_commander.telemetry.topology_file import TopologyFile
 from incident_commander.web.setup.starter_files import build_starter_files
@@ -53,6 +56,24 @@ def test_options_save_connections_that_survive_a_restore(run, tmp_path, monkeypa
     assert (notify, len(receiver.posted("/s3cret"))) == ("delivered  Webhook\n", 2)
     assert prometheus.credentials() == {"Bearer s3cret"}
     assert "s3cret" not in done.output + doctor + settings
+
+
+def test_no_routes_file_is_offered_in_place_of_saved_routes(run, tmp_path):
+    assert "IC_NOTIFY_FILE=" in run("init", "--no-input", "--service", "cart").stdout
+    (tmp_path / "routes.toml").unlink()
+    routes = {"people": {"ben": {"notify": "json://127.0.0.1:9/ben"}}, "routes": [{"notify": "ben"}]}
+
+    async def save():
+        async with open_existing_database(read_settings()) as database, database.write() as unit:
+            await write_routes(unit, 1, encrypt_route_versions(database, [RoutesVersion(routes)]))
+
+    asyncio.run(save())
+    printed = run("init", "--no-input", "--service", "cart", "--overwrite").stdout
+
+    assert "it would replace the on-call routes that are already saved" in printed
+    assert "IC_TOPOLOGY_FILE=" in printed
+    assert "IC_NOTIFY_FILE=" not in printed
+    assert not (tmp_path / "routes.toml").exists()
 
 
 def test_questions_are_repeated_after_a_failure_and_no_file_is_replaced_unasked(run, tmp_path, prometheus, receiver):
