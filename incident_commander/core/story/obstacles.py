@@ -183,7 +183,10 @@ def _list_escalations(record: IncidentRecord) -> list[Event]:
 
 def _explain_denial(event: Event, plan: Plan, authorisation: Authorisation) -> _Obstacle:
     if authorisation.rule == "kill-switch":
-        reason = "The kill switch has stopped all fixes. This one is tried again when an approver turns the switch off."
+        reason = (
+            "The kill switch has stopped all fixes. When an approver turns the switch off, this one is tried again "
+            "only if it is allowed."
+        )
         return _Obstacle(event, plan, reason)
     reason = text.format_clause_as_sentence(authorisation.reason)
     return _Obstacle(event, plan, reason, "trust" if authorisation.rule == TRUST_RULE else "fixes")
@@ -250,7 +253,7 @@ def _explain_without_agents_fix(record: IncidentRecord, defect: Defect | None) -
             return _build_without_fix("The agents did not agree on a fix.", "why")
         if record.voted_plan.action:
             return _build_without_fix("The fix that the agents voted for has not started.", "why")
-        return _build_without_fix("The agents do not expect any available fix to help.", "why")
+        return _build_without_fix("So far, the agents have too little evidence that a fix would help.", "why")
     if defect is not None and not _may_have_fix(defect):
         return _build_without_fix("There is no automatic fix for this kind of cause.", None)
     return _build_without_fix("No configured fix fits this cause.", "fixes")
