@@ -93,7 +93,7 @@ def test_an_incident_that_came_back_is_told_from_then_on() -> None:
     outage.write(840, "incident.status_changed", {"to": "open", "reason": "again", "began_at": at(780).isoformat()})
     outage.incident = outage.incident.model_copy(update={"status": "open", "ended_at": None})
     lines = outage.says(840, alert()).splitlines()
-    assert lines[0] == "For 60 s, since 03:24 UTC (first at 03:11 UTC)"
+    assert lines[0] == "For 60 s, since 03:24 UTC (the incident began at 03:11 UTC)"
     assert "An earlier fix was applied, but the problem remained or came back: Scale out checkout" in " ".join(lines)
 
 

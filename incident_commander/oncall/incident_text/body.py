@@ -168,7 +168,7 @@ def _part_of(record: IncidentRecord, condition: Condition | None) -> str:
 def _since(record: IncidentRecord, now: datetime) -> str:
     """Say since when the alerts fire. A message about the end has no duration, because that is measured afterwards."""
     began = record.began_at
-    first = f" (first at {record.incident.began_at:%H:%M} UTC)" if record.reopened else ""
+    first = f" (the incident began at {record.incident.began_at:%H:%M} UTC)" if record.reopened else ""
     alerted = f"{_format_time(began, now)}{first}"
     if determine_incident_phase(record) not in ENDED:
         return f"For {format_rough_duration(max(0.0, (now - began).total_seconds()))}, since {alerted}"

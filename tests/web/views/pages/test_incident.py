@@ -119,3 +119,15 @@ def test_cleared_alerts_are_quoted_as_they_fired(leak):
     cleared = fired.updated({"status": "resolved", "annotations": {"summary": "0 errors are not too many."}})
     data = replace(leak, record=ledger.record, alerts=(cleared,), counts={})
     assert describe_symptom(data) == "The alerts have cleared. They reported: 9 errors are too many."
+
+
+def test_after_the_alerts_have_cleared_only_the_one_in_the_title_is_quoted(leak):
+    earlier = alert().updated(
+        {"name": "SlowPages", "status": "resolved", "annotations": {"summary": "Pages are slow."}}
+    )
+    named = earlier.updated({"name": "InstanceDown", "fingerprint": "f" * 16, "annotations": {}})
+    record = Ledger().record
+    record = replace(record, incident=record.incident.updated({"title": f"InstanceDown on {named.service}"}))
+    assert (
+        describe_symptom(replace(leak, record=record, alerts=(earlier, named), counts={})) == "The alerts have cleared."
+    )

@@ -113,7 +113,8 @@ def _quote_alert(data: IncidentData) -> str:
     if not alerts:
         return ""
     title = data.record.incident.title
-    worst = min(alerts, key=lambda alert: (alert.status != "firing", SEVERITIES.index(alert.severity)))
+    quotable = [alert for alert in alerts if alert.status == "firing" or _is_in_title(alert, title)] or alerts
+    worst = min(quotable, key=lambda alert: (alert.status != "firing", SEVERITIES.index(alert.severity)))
     summary = text.format_as_one_line(_find_firing_summary(worst, data.record), MAX_SYMPTOM_CHARACTERS)
     said = "" if summary.rstrip(".") in title else text.add_full_stop(summary)
     if count_firing_alerts(data.counts) <= data.open_declarations:
