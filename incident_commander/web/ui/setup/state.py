@@ -317,8 +317,8 @@ async def _test(step: str, form: Form, report: Callable[[str], Awaitable[None]],
     match step:
         case "alerts":
             summary = (
-                "The test alert opened an incident, which was closed again. Nobody was notified. To finish this step, "
-                "send an alert from your monitoring, or with one of the commands below."
+                "The test alert opened an incident, which was closed again. Nobody was notified. A test does not count "
+                "for this step. Only an alert from your monitoring, or from one of the commands below, does."
             )
             return SetupResult(summary=summary, href=build_incident_href(await setup.test_alerts(by)))
         case "metrics":

@@ -32,7 +32,7 @@ def render_team_step() -> rx.Component:
     tasks = rx.el.ol(
         _render_task("account", "Your account", _TEAM.has_account, _render_account()),
         _render_task("phone", "Your phone", is_phone_ready, _render_phone()),
-        _render_task("routes", "Who is on call", _TEAM.has_routes, _render_rotation()),
+        _render_task("routes", "Who is on call", _TEAM.people != "", _render_rotation()),
         _render_task("test-page", "Test page", SetupState.view.team.state == "done", _render_test_page()),
         class_name="tasks",
     )
@@ -132,9 +132,10 @@ def _render_rotation() -> rx.Component:
         ),
         rx.cond(OnCallState.first_fields, rx.el.div(render_first_form(is_short=True), id="first-setup")),
     )
+    people = rx.cond(_TEAM.people, f"The routes include {_TEAM.people}. ", "The routes do not include anybody yet. ")
     first = rx.cond(_TEAM.may_create_account, render_muted_text("Create your account first."), form)
     return rx.el.div(
-        rx.cond(_TEAM.has_routes, render_muted_text("The routes include ", _TEAM.people, ". ", link), first),
+        rx.cond(_TEAM.has_routes, render_muted_text(people, link), first),
         render_invitations(),
         class_name="on-call column",
     )
