@@ -34,7 +34,7 @@ from incident_commander.core.ports import (
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Window
+from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
 from incident_commander.core.traits import get_environment_traits
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.fixes.consensus.certificate import verify_certificate
@@ -87,6 +87,17 @@ def plan(action: Action = SCALED, checks: tuple[Check, ...] = (PROMISE, GUARD)) 
     return Plan(
         action=action, addresses="overload", undo=undo, reversible=undo is not None, checks=checks, rationale="as told"
     )
+
+
+@dataclass
+class Calls:
+    """A topology that consists of calls. See TopologyPort."""
+
+    calls: tuple[tuple[ServiceName, ServiceName], ...] = ((GATEWAY, ORDERS),)
+
+    async def topology(self) -> Topology:
+        """See TopologyPort."""
+        return Topology(calls=self.calls)
 
 
 @dataclass
@@ -204,7 +215,7 @@ class ScriptedIncident:
     executor: Executor | None = None
     handless: bool = False
     rules: tuple[AlertRulesPort, ...] = ()
-    topology: TopologyPort | None = None
+    topology: TopologyPort = field(default_factory=Calls)
     advisor: AiAdvisor | None = None
     notifier: Notifier = field(default_factory=lambda: AppriseNotifier([]))
     analysts: Workers = field(default_factory=lambda: Workers(1))
@@ -212,7 +223,7 @@ class ScriptedIncident:
     async def environment(self, run: RunId | None) -> Environment:
         """See the Environments port."""
         world = build_live_environment(says("allow"))
-        world = replace(world, rules=self.rules or world.rules, topology=self.topology or world.topology)
+        world = replace(world, rules=self.rules or world.rules, topology=self.topology)
         hands = None if self.handless else self.executor or self.hands
         return replace(world, clock=self.clock, metrics=self.gauges, executor=hands, traits=get_environment_traits(run))
 

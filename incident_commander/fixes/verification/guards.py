@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Iterable
+from statistics import median
 from typing import Literal
 
 from incident_commander.core.base import ServiceName
@@ -24,6 +25,8 @@ _MAX_ERROR_FACTOR = 1.5
 """The factor by which an error ratio may rise, because it fluctuates during an incident."""
 _TOLERATED_ERROR_RISE = 0.02
 """The share of requests by which errors may always rise, because a ratio near zero leaves no room for noise."""
+_MIN_FAILING_SHARE = 0.05
+"""A service that fails this share of its requests has a problem, however long it has done so. Many rules alert here."""
 
 
 def build_action_guards(target: ServiceName, telemetry: Observations) -> tuple[Check, ...]:
@@ -96,6 +99,17 @@ def compute_guard_threshold(series: MetricSeries, before: float) -> float:
     full_scale = _compute_full_scale(series)
     tolerated = max(_MAX_ERROR_FACTOR * before, before + _TOLERATED_ERROR_RISE * full_scale)
     return float(f"{min(tolerated, full_scale):.4g}")
+
+
+def was_already_failing(series: MetricSeries, before: float, began: float) -> bool:
+    """Return whether a guarded metric's value before an action was much worse than usual, or a high error ratio.
+
+    Args:
+        began: The start of the action, in seconds since the epoch.
+    """
+    has_many_errors = _is_error_ratio(series) and before >= _MIN_FAILING_SHARE * _compute_full_scale(series)
+    earlier = [sample.value for sample in select_samples_between(series, -math.inf, began)]
+    return has_many_errors or (bool(earlier) and before > compute_guard_threshold(series, median(earlier)))
 
 
 def is_total_failure(series: MetricSeries) -> bool:

@@ -8,11 +8,18 @@ from incident_commander.core.fixes.verdict import FixVerdict, is_decisive, is_ha
 
 
 def decide_verdict(
-    checks: Sequence[Check], outcomes: Mapping[Check, CheckOutcome], alerts: Sequence[Alert]
+    checks: Sequence[Check],
+    outcomes: Mapping[Check, CheckOutcome],
+    alerts: Sequence[Alert],
+    unrelated: Set[Check] = frozenset(),
 ) -> FixVerdict | None:
-    """Return the verdict about a fix, or None if an undecided check could still change it."""
+    """Return the verdict about a fix, or None if an undecided check could still change it.
+
+    Args:
+        unrelated: The failed guards that may only show another problem. They leave the decision to a person.
+    """
     decisive = [outcome for outcome in outcomes.values() if is_decisive(outcome.check, checks)]
-    unmet = [outcome for outcome in decisive if not outcome.met]
+    unmet = [outcome for outcome in decisive if not outcome.met and outcome.check not in unrelated]
     if harm := next(filter(is_harm, unmet), None):
         return FixVerdict(result="failed", reason=f"A safety check failed. {harm.reason}", did_harm=True)
     # A declaration, or an alert that is never resolved, fires on after the problem has ended.
@@ -26,6 +33,12 @@ def decide_verdict(
         unmet = [outcome for outcome in unmet if outcome.check.alert or not is_symptom_check(outcome.check)]
     if unmet:
         return FixVerdict(result="unknown", reason=f"The fix could not be verified. {unmet[0].reason}")
+    if doubtful := next((outcome for outcome in decisive if outcome.check in unrelated), None):
+        reason = (
+            f"The fix could not be verified. {doubtful.reason} The fix may not be the cause, because "
+            f"{doubtful.check.service} was already failing and has no known link to it."
+        )
+        return FixVerdict(result="unknown", reason=reason)
     return FixVerdict(result="passed")
 
 

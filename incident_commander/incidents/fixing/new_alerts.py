@@ -55,7 +55,7 @@ class NewAlertWatch:
     async def _list_new_alerts(self, now: datetime) -> list[Alert]:
         """Return the new alerts, except those milder than the problem. To trade it for one of them is no harm."""
         began = self._receipt.received_at
-        self._services = self._services or await self._list_exposed_services()
+        self._services = self._services or await list_exposed_services(self._context, self._plan)
         begun = await self._context.list_alerts_begun(self._services, began, now)
         firings = [] if all(map(self._is_sender_authenticated, begun)) else await self._read_firings(now)
         alerts = {alert.fingerprint: alert for alert in begun if self._is_genuine(alert, firings)}
@@ -82,22 +82,26 @@ class NewAlertWatch:
         self._context.note_gaps(gaps)
         return firings
 
-    async def _list_exposed_services(self) -> set[ServiceName]:
-        """Return all names of the fix's targets and of their direct and indirect callers."""
-        gaps: list[Gap] = []
-        topology = await read_or(gaps, self._context.environment.topology.topology, Topology())
-        self._context.note_gaps(gaps)
-        callers = {callee: frozenset(topology.callers(callee)) for _, callee in topology.calls}
-        targets = {action.target for action in self._plan.actions}
-        exposed = targets.union(*(find_reachable_services(target, callers) for target in targets))
-        return exposed | {ServiceName(alias) for alias, name in topology.main_names().items() if name in exposed}
-
     async def _record_failure(self, guard: Registered, outcome: CheckOutcome) -> None:
         """Register the guard together with its outcome, because a resumed stage looks up each outcome's check."""
         registered = (*self._context.findings.registered, guard)
         await note_registered_checks(self._context, self._plan, registered)
         await self._context.note("check.judged", "verification", outcome, name=str(len(registered) - 1))
         await self._context.flush()
+
+
+async def list_exposed_services(
+    context: StageContext, plan: Plan, *, with_dependencies: bool = False
+) -> set[ServiceName]:
+    """Return all names of a fix's targets and of their direct and indirect callers, and optionally dependencies."""
+    gaps: list[Gap] = []
+    topology = await read_or(gaps, context.environment.topology.topology, Topology())
+    context.note_gaps(gaps)
+    callers = {callee: frozenset(topology.callers(callee)) for _, callee in topology.calls}
+    callees = {caller: frozenset(topology.callees(caller)) for caller, _ in topology.calls if with_dependencies}
+    targets = {action.target for action in plan.actions}
+    exposed = targets.union(*(find_reachable_services(name, calls) for name in targets for calls in (callers, callees)))
+    return exposed | {ServiceName(alias) for alias, name in topology.main_names().items() if name in exposed}
 
 
 async def note_registered_checks(context: StageContext, plan: Plan, registered: tuple[Registered, ...]) -> None:

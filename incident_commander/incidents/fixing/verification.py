@@ -9,18 +9,19 @@ from functools import partial
 from incident_commander.core.alert import Alert
 from incident_commander.core.event import AgentRun
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Plan, Receipt
-from incident_commander.core.fixes.verdict import FixVerdict, is_decisive
+from incident_commander.core.fixes.verdict import FixVerdict, is_decisive, is_harm
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import MetricSeries
 from incident_commander.core.texts.wording import check_subject, format_clause_as_sentence
 from incident_commander.fixes import verification
 from incident_commander.fixes.journal import OutsideChange
+from incident_commander.fixes.verification.guards import was_already_failing
 from incident_commander.fixes.verification.verdicts import decide_verdict, has_vanished
 
 from ..risks.checks import judge_risk
 from ..stage_context import StageContext
 from .check_data import read_check_data
-from .new_alerts import NewAlertWatch, note_registered_checks
+from .new_alerts import NewAlertWatch, list_exposed_services, note_registered_checks
 from .reverts import build_reverted_verdict, find_outside_change
 
 POLL = timedelta(seconds=15)
@@ -94,6 +95,7 @@ class FixWatch:
         self._checks = [entry.check for entry in self._registered]
         recorded = {outcome.check: outcome for outcome in context.findings.check_outcomes}
         self._outcomes = {check: recorded[check] for check in recorded if check.risk or (check.guard and check.alert)}
+        self._unrelated: set[Check] = set()
         self._last_good_at: dict[Check, datetime] = {}
         self._passed_at: datetime | None = None
         self._change: OutsideChange | None = None
@@ -122,7 +124,7 @@ class FixWatch:
         if harm := await self._new_alerts.find_harm(now):
             self._outcomes[harm.check] = harm
         alerts = await self._list_alerts_to_end()
-        verdict = decide_verdict(self._checks, self._outcomes, alerts)
+        verdict = decide_verdict(self._checks, self._outcomes, alerts, self._unrelated)
         earlier_change, self._change = self._change, await find_outside_change(self._context, self._plan, self._receipt)
         if self._change and self._is_overwritten(self._change, verdict):
             # It must be seen twice, because AWS may answer with the old value for a few seconds after a change.
@@ -162,6 +164,8 @@ class FixWatch:
             if outcome is None or not self._counts(outcome):
                 continue
             self._outcomes[outcome.check] = outcome
+            if is_harm(outcome) and await self._is_unrelated(outcome.check, outcome.before):
+                self._unrelated.add(outcome.check)
             if outcome.met:
                 self._last_good_at[outcome.check] = now
             if (outcome.check, outcome.met, outcome.seen) not in recorded:
@@ -169,6 +173,24 @@ class FixWatch:
                 await context.flush()
         await self._note_missing_data(outcomes, gap, now, has_clusters=bool(clusters))
         return any(map(self._may_be_relapsing, self._checks, outcomes))
+
+    async def _is_unrelated(self, guard: Check, before: float | None) -> bool:
+        """Return whether a failed guard's service was failing before the fix, and has no known link to the fix.
+
+        A healthy service is never unrelated, because harm to it may show a link that nobody knew about.
+        """
+        metrics = {series.metric: series for series in self._series if series.service == guard.service}
+        if guard.alert or guard.units or guard.metric not in metrics or before is None:
+            return False
+        diagnosis = self._context.record.diagnosis
+        linked = {
+            *await list_exposed_services(self._context, self._plan, with_dependencies=True),
+            *(other.service for action in self._plan.actions for other in action.other_services),
+            *self._context.incident.services,
+            *(diagnosis.affected if diagnosis else ()),
+        }
+        was_failing = was_already_failing(metrics[guard.metric], before, self._receipt.received_at.timestamp())
+        return was_failing and guard.service not in linked
 
     async def _note_missing_data(
         self, outcomes: Sequence[CheckOutcome | None], gap: str, now: datetime, *, has_clusters: bool
