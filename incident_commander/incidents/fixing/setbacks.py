@@ -74,7 +74,19 @@ async def _record_setback(context: StageContext, setback: Setback, reason: str, 
             if incident.id != context.incident.id:
                 change["fix_of"] = context.incident.id
             await append("incident.status_changed", "response", change)
-    await append("incident.released", PAGER, {"by": incident.taken_by, "before": incident.taken_by})
+    await append("incident.released", PAGER, {"by": _find_holder(context, record), "before": incident.taken_by})
+
+
+def _find_holder(context: StageContext, record: IncidentRecord) -> str:
+    """Return who has acknowledged the incident, or had until that lapsed during the fix. Empty if nobody has.
+
+    An undo often brings the alert back, which ends the acknowledgement before the setback is reported.
+    """
+    request, last = context.record.latest("action.requested"), record.latest("incident.taken", "incident.released")
+    if record.incident.taken_by or request is None or last is None or last.sequence < request.sequence:
+        return record.incident.taken_by
+    has_lapsed = last.kind == "incident.released" and last.actor == PAGER and "setback" not in last.payload
+    return str(last.payload["by"]) if has_lapsed else ""
 
 
 def _has_other_request(context: StageContext, record: IncidentRecord) -> bool:

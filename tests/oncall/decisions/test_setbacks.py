@@ -81,6 +81,20 @@ async def test_the_holder_is_paged_too_and_a_limited_role_gets_no_line_of_anothe
         assert quoted == {"ana": True, "cy": False}
 
 
+async def test_the_holder_is_paged_even_if_an_alert_has_ended_the_acknowledgement_during_the_fix(tmp_path):
+    async with team(tmp_path, ROUTE) as shop:
+        await shop.fire("Errors")
+        await shop.acknowledge("Errors", "ben")
+        incident = await shop.incident("Errors")
+        async with shop.database.write() as unit:
+            await record_manual_change(unit, incident.id, "action.requested", "response", {"plan": "0" * 64})
+        await shop.resolve("Errors")
+        await shop.wait(120)
+        await shop.fire("Errors")
+        assert (await shop.incident("Errors")).taken_by == ""
+        assert await report(shop) == [f"ana: {FAILED}", f"ben: {FAILED}"]
+
+
 async def test_an_answer_to_the_first_page_does_not_acknowledge_the_failure(tmp_path):
     async with team(tmp_path, ROUTE) as shop:
         await shop.fire("Errors")
