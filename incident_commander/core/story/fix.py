@@ -179,7 +179,7 @@ def _describe_goal(check: Check) -> str:
         return text.describe_check_condition(check)
     limit = text.format_quantity(check.threshold, text.check_unit(check))
     duration = f" for {text.format_duration(check.hold_seconds)}" if check.hold_seconds else ""
-    return f"the value of the alert {check.metric} stays {check.direction} {limit}{duration}"
+    return f"the value of the alert {check.metric} stays {text.describe_check_direction(check)} {limit}{duration}"
 
 
 def _build_ending(record: IncidentRecord) -> StoryFix:

@@ -393,7 +393,7 @@ def describe_check_condition(check: Check) -> str:
         return f"{check.service} {format_metric_name(check.metric)} does not get worse"  # Most requests already fail.
     if check.guard:
         return (
-            f"{check.service} {format_metric_name(check.metric)} stays {check.direction} "
+            f"{check.service} {format_metric_name(check.metric)} stays {describe_check_direction(check)} "
             f"{format_quantity(check.threshold, unit)} for at least {format_duration(check.deadline_seconds)}"
         )
     hold = f" and stays there for {format_duration(check.hold_seconds)}" if check.hold_seconds else ""
@@ -401,9 +401,15 @@ def describe_check_condition(check: Check) -> str:
         f"the signal of alert {check.metric}" if check.alert else f"{check.service} {format_metric_name(check.metric)}"
     )
     return (
-        f"{subject} is {check.direction} {format_quantity(check.threshold, unit)} "
+        f"{subject} is {describe_check_direction(check)} {format_quantity(check.threshold, unit)} "
         f"within {format_duration(check.deadline_seconds)}{hold}"
     )
+
+
+def describe_check_direction(check: Check) -> str:
+    """Return the healthy side of a check's threshold. The threshold is healthy too, which matters for a count."""
+    can_be_equal = check.threshold == 0 or (bool(check.alert) and check.threshold % 1 == 0)
+    return f"at or {check.direction}" if can_be_equal else check.direction
 
 
 def _units_text(check: Check) -> str:

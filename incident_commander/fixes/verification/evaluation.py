@@ -61,7 +61,7 @@ def judge_checks(
 
     A check passes as soon as its condition has held continuously for `hold_seconds`, and fails if its deadline passes
     first. A safety check (guard) fails as soon as it has been violated for `hold_seconds`. It passes once its deadline
-    has passed and all decisive checks are decided.
+    has passed, all decisive checks are decided, it has had data for `hold_seconds`, and its newest sample is healthy.
 
     The present state counts, however late `now` is. Without current samples, the outcome is not `seen`, unless the
     source shows that the service has vanished. That is a failure without an `observed` value.

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Registered
 from incident_commander.core.telemetry import MetricSeries, convert_epoch_to_utc
-from incident_commander.core.texts.wording import check_subject, format_duration
+from incident_commander.core.texts.wording import check_subject, describe_check_direction, format_duration
 from incident_commander.diagnosis.words import format_rounded_amount
 
 from .samples import (
@@ -50,7 +50,7 @@ class MetricWatch:
         self._max_gap_seconds = extend_period_for_samples(series, _MAX_GAP_SECONDS)
         self._samples = select_samples_between(series, *self._watched_period())
         self._metric = check_subject(check)
-        self._limit = f"{check.direction} {format_rounded_amount(check.threshold, self._unit)}"
+        self._limit = f"{describe_check_direction(check)} {format_rounded_amount(check.threshold, self._unit)}"
 
     def judge_recovery(self) -> CheckOutcome | None:
         """Evaluate a check of a metric that must improve."""
@@ -96,9 +96,12 @@ class MetricWatch:
             return None
         if reason := self._missing_data():
             return self._outcome(False, reason, has_data=False)
-        if self._has_held(lambda value: not satisfies_check(self.check, value)):
+        is_watched_long_enough = self._has_held(lambda _: True)
+        if not is_watched_long_enough or not satisfies_check(self.check, self._samples[-1].value):
+            return None  # The next samples show whether the metric has got worse.
+        if not all(satisfies_check(self.check, sample.value) for sample in self._samples):
             return self._outcome(True, f"{self._metric} was worse for a while, but is {self._limit} again.")
-        return self._outcome(True, f"{self._metric} stayed {self._limit} throughout.")
+        return self._outcome(True, f"{self._metric} stayed {self._limit} in every measurement.")
 
     def _watched_period(self) -> tuple[float, float]:
         """Return the start and end of the period whose samples count, in seconds since the epoch."""

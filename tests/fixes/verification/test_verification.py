@@ -124,6 +124,35 @@ def test_a_spike_shorter_than_the_hold_does_not_violate_a_guard() -> None:
     assert outcome.met
 
 
+def after_a_gap(values: list[float]) -> list[MetricSeries]:
+    """The guard's metric has no samples in the first 150 s after the action."""
+    series = samples(values, "gateway", "error_ratio")
+    return [replace(series, timestamps=series.timestamps + 150)]
+
+
+@pytest.mark.parametrize(("value", "is_met"), [(0.9, False), (0.01, True)])
+def test_a_guard_whose_data_returns_at_its_deadline_waits_for_a_minute_of_data(value: float, is_met: bool) -> None:
+    assert judged(GUARD, after_a_gap([value] * 2), 180) is None
+    outcome = judged(GUARD, after_a_gap([value] * 5), 225)
+    assert (outcome.met, outcome.seen) == (is_met, True)
+    assert "throughout" not in outcome.reason
+
+
+@pytest.mark.parametrize(("later", "is_met", "words"), [(0.9, False, "got worse"), (0.01, True, "worse for a while")])
+def test_a_guard_does_not_pass_while_it_is_violated(later: float, is_met: bool, words: str) -> None:
+    series = [samples([0.01] * 10 + [0.9] * 2 + [later] * 3, "gateway", "error_ratio")]
+    assert judged(GUARD, series, 180) is None
+    outcome = judged(GUARD, series, 225)
+    assert outcome.met == is_met
+    assert words in outcome.reason
+
+
+def test_a_limit_that_a_count_can_equal_is_described_as_included() -> None:
+    check = CHECK.updated({"metric": "MissingReplicas", "alert": "key", "threshold": 0.0})
+    assert " is at or below 0 " in describe_check_condition(check)
+    assert " stayed at or below 0" in judged(check, [samples([0.0] * 5, metric=check.metric)], 75).reason
+
+
 def both(promise: list[float], guard: list[float], seconds: float) -> tuple[CheckOutcome | None, ...]:
     """A promise and a guard, registered when 1 % of requests failed, judged so many seconds after the action."""
     registered = (Registered(check=CHECK, before=400.0), Registered(check=GUARD, before=0.01))
