@@ -154,7 +154,7 @@ def _list_checks(run: FixRun) -> Iterator[StoryCheck]:
     checks |= {key: outcome.check for key, outcome in results.items()}
     is_waiting = run.state in ("running", "recovering") or run.is_being_checked
     for key, check in checks.items():
-        condition = _describe_goal(check)
+        condition = describe_check_goal(check)
         outcome, decides = results.get(key), is_decisive(check, tuple(checks.values()))
         if outcome and outcome.met:
             yield StoryCheck(condition=condition, state="passed")
@@ -166,7 +166,7 @@ def _list_checks(run: FixRun) -> Iterator[StoryCheck]:
             yield StoryCheck(condition=condition, state="waiting" if is_waiting else "skipped")
 
 
-def _describe_goal(check: Check) -> str:
+def describe_check_goal(check: Check) -> str:
     """State the condition of a check so that it can be read at a glance.
 
     That of an alert leaves out its deadline. A guard leaves out its limit, which would look like the goal of the fix.

@@ -20,6 +20,7 @@ from incident_commander.core.fixes.plan import (
     Receipt,
 )
 from incident_commander.core.reason_codes import read_coded_reason
+from incident_commander.core.story.fix import describe_check_goal
 from incident_commander.core.texts import wording as text
 
 from .base import EventText, Tone, capitalise_prose, get_payload_text, list_field
@@ -160,9 +161,10 @@ def _receipt_received(event: Event) -> EventText:
 
 def _check_judged(outcome: CheckOutcome) -> EventText:
     noun = "Safety check" if outcome.check.guard else "Check"
-    check = text.describe_check_condition(outcome.check)
+    # Late data can loosen a guard after it was registered, so only the reason has the limit that was applied.
+    check = describe_check_goal(outcome.check) if outcome.check.guard else text.describe_check_condition(outcome.check)
     if outcome.met:
-        return EventText(f"{noun} passed: {check}", tone="good")
+        return EventText(f"{noun} passed: {check}", outcome.reason if outcome.check.guard else "", "good")
     result = "failed" if outcome.seen else "had no data"
     return EventText(f"{noun} {result}: {check}", outcome.reason, "bad")
 

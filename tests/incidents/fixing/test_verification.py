@@ -62,7 +62,7 @@ async def test_a_guard_that_gets_worse_takes_the_action_back_at_once_and_is_told
         waited = requested.occurred_at - record.receipt.completed_at
         assert waited <= timedelta(seconds=300) < timedelta(seconds=PROMISE.deadline_seconds)
         shown = await titles(world)
-        assert any(each.startswith("Safety check failed: gateway error ratio stays below 15%") for each in shown)
+        assert "Safety check failed: gateway error ratio does not get worse" in shown
         assert not any(each.startswith("Check failed") for each in shown)
 
 
