@@ -101,7 +101,7 @@ def _explain_earlier_failure(action: Action, record: IncidentRecord) -> str:
         if attempt.unmet and is_same_step(attempt.action, action):
             result = "did not help" if attempt.has_failed else "has no verified result"
             return (
-                f"This action was already tried and {result}: {text.describe_action(action)}. "
+                f"This action was already tried and {result}: {text.describe_action(attempt.action)}. "
                 f"{text.format_clause_as_sentence(attempt.unmet)}"
             )
         raised = get_action_kind(attempt.action).counts_as_release and attempt.action.target == action.target

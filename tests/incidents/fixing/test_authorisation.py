@@ -5,6 +5,7 @@ import pytest
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.fixes.plan import Authorisation, CheckOutcome, Plan
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.texts.wording import describe_action
 from incident_commander.incidents.fixing.approvals import find_earlier_approval
 from incident_commander.incidents.fixing.authorisation import explain_policy_refusal, find_plan_refusal
 from tests.fixes.sites import approval
@@ -49,7 +50,8 @@ def test_what_did_not_help_is_not_tried_again() -> None:
         ("check.judged", "verification", unmet.model_dump(mode="json"), 30.0),
     )
     reason = find_plan_refusal(LARGER, DIAGNOSIS, IncidentRecord(incident(), told))
-    assert reason.startswith("This action was already tried and did not help: ")
+    assert describe_action(RECEIPT.action) != describe_action(LARGER.action)
+    assert reason.startswith(f"This action was already tried and did not help: {describe_action(RECEIPT.action)}.")
     assert reason.endswith("The pool is still full.")
 
 
