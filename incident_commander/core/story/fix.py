@@ -209,5 +209,7 @@ def _describe_earlier_fixes(record: IncidentRecord) -> Iterator[str]:
             yield f"An earlier fix did not work: {fix}."
         elif attempt.unmet:
             yield f"An earlier fix could not be verified: {fix}."
+        elif attempt.proven:
+            yield f"An earlier fix passed its checks: {fix}."
         else:
             yield f"An earlier fix was applied, but the problem remained or came back: {fix}."

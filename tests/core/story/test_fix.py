@@ -99,6 +99,11 @@ def test_a_failed_fix_stays_in_view_until_another_is_offered():
     assert (fix.state, fix.earlier) == ("approve", ("An earlier fix did not work: Restart checkout.",))
 
 
+def test_a_fix_that_passed_is_not_blamed_when_the_incident_reopens():
+    fix = Ledger().diagnose(RELEASE).vote(ROLLBACK, "allow").verify(works=True).reopen().story.fix
+    assert fix.earlier == ("An earlier fix passed its checks: Roll back release 7 of checkout.",)
+
+
 def test_an_incident_that_ends_without_a_fix_says_how():
     assert ask_model(ROLLBACK).clear().story.fix.summary == "All alerts cleared before any action was taken."
     closure = {"reason_code": "closed_by_person", "closure": "false_alarm", "comment": "a load test"}
