@@ -79,6 +79,21 @@ def test_how_it_ended_is_said() -> None:
     ]
 
 
+def test_an_incident_that_is_resolved_while_its_alerts_fire_is_not_said_to_have_ended() -> None:
+    outage = told_to_a_person()
+    outage.becomes(600, "closed")
+    outage.incident = outage.incident.updated({"fixed_by_hand": True, "silenced_until": at(1500)})
+    assert outage.says(700, alert()).splitlines()[0] == "Resolved at 03:21 UTC, after the alert at 03:11 UTC"
+
+
+def test_a_fix_that_is_being_undone_is_not_announced_as_a_fix() -> None:
+    ledger = Ledger().diagnose(RELEASE).vote(ROLLBACK, "allow").verify(works=False)
+    stories = ((record, build_message_story(record, may_quote=True)) for record in ledger.history)
+    record, story = next(pair for pair in stories if pair[1].fix.state == "undoing")
+    subject = format_incident_subject("back", record, story, "critical")
+    assert subject.startswith("CRITICAL, back, the fix is being undone: ")
+
+
 def test_an_incident_that_came_back_is_told_from_then_on() -> None:
     """What was done before did not end it, or belongs to other trouble."""
     outage = told_to_a_person()

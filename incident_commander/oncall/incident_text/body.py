@@ -173,6 +173,8 @@ def _since(record: IncidentRecord, now: datetime) -> str:
     if determine_incident_phase(record) not in ENDED:
         return f"For {format_rough_duration(max(0.0, (now - began).total_seconds()))}, since {alerted}"
     verb = "Merged" if record.coded_status_reason.successor else "Ended"
+    if record.incident.silenced_until and not record.coded_status_reason.successor:
+        verb = "Resolved" if record.incident.fixed_by_hand else "Closed"  # The problem may not have ended.
     ended_at = compute_incident_times(record).resolved_at or record.incident.ended_at or now
     return f"{verb} at {_format_time(ended_at, now)}, after the alert at {alerted}"
 

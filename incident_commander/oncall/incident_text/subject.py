@@ -67,6 +67,8 @@ def format_incident_subject(
     if story.fix.state in IN_PROGRESS and phase not in ENDED:
         phase = "acting"  # An approved fix keeps the incident's status until its first action is requested.
     state = "waiting for an approver" if approvers and phase != "acting" else _STATES[phase]
+    if (phase, story.fix.state) == ("acting", "undoing"):
+        state = "the fix is being undone"
     state = _name_persons_response(record, phase, is_firing=is_firing) or state
     state = "now part of another incident" if is_merged else _state_after(change, record, state)
     if setback := find_reported_setback(change, record):
