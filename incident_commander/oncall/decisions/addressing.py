@@ -71,6 +71,7 @@ class Envelope:
         approvers: The people who are asked for the approval, if the recipients of this message cannot give it.
         quotes_model: Whether the message has a model's own title and summary instead of a fixed sentence.
         request: The request for a responder that the message pages for.
+        only_answers: Whether an acknowledgement only answers that request, because no route is paging the recipients.
         has_new_alerts: Whether the incident has alerts that have not been named yet, so that even a text lists them.
     """
 
@@ -84,6 +85,7 @@ class Envelope:
     approvers: tuple[str, ...] = ()
     quotes_model: bool = False
     request: ResponderRequest | None = None
+    only_answers: bool = False
     has_new_alerts: bool = False
 
     @property
@@ -112,12 +114,13 @@ def build_envelopes(
     Args:
         assignment: An assignment about which the new holder has not been notified yet.
     """
-    pages: dict[tuple[str, Change], Envelope] = {}
+    pages: dict[tuple[str, Change, bool], Envelope] = {}
     of_channel: dict[str, Envelope] = {}
     # A request comes first, so that its message is not lost if a route pages the same channel.
     for due in sorted(paging.due, key=lambda page: page.change != "responder"):
         if due.channel not in of_channel:
-            of_channel[due.channel] = pages.setdefault((due.page.route, due.change), _envelope_of(due, paging, update))
+            envelope = _envelope_of(due, paging, update)
+            of_channel[due.channel] = pages.setdefault((due.page.route, due.change, envelope.only_answers), envelope)
         of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
     _reset_rounds_of_first_pages(pages.values(), before)
     envelopes = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
@@ -163,7 +166,10 @@ def _list_assignee_channels(assignment: Assignment, severity: Severity, routing:
 def _envelope_of(due: DuePage, paging: PagingPlan, update: UpdateDecision) -> Envelope:
     change, severity = due.change, due.condition.severity
     if change == "responder":
-        return Envelope(change, severity, True, round=due.round, request=paging.responders[due.page.route].request)
+        asked = paging.responders[due.page.route]
+        people = (recipient for recipient in asked.recipients if recipient.is_person)
+        is_paged = any(paging.is_route_paging(person.channels) for person in people if due.channel in person.channels)
+        return Envelope(change, severity, True, round=due.round, request=asked.request, only_answers=not is_paged)
     if change == "new" and update.change in ("back", "worse"):
         change = update.change
     routed = paging.routes.get(due.page.route.removeprefix(FALLBACK))
@@ -305,7 +311,7 @@ async def write_notifications(
             opinions[quotes],
             envelope.approvers,
             reports_model=envelope.change == "model",
-            for_responder=envelope.request is not None,
+            for_responder=envelope.only_answers,
             other_alerts=others,
             setback=find_reported_setback(envelope.change, record),
         )

@@ -1,6 +1,6 @@
 """Defines the result of deciding who should have been paged about an incident."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 
@@ -12,6 +12,7 @@ from ..steps.holds import StepHold
 from ..steps.turns import LastTurns
 from .attention import RouteAlerts
 from .escalation import ChannelToPage
+from .fallback import get_route_key
 from .history import Condition, FiringEpisode
 from .responders import AskedResponders
 from .updates import Change
@@ -131,6 +132,20 @@ class PagingPlan:
     def counting_routes(self) -> list[str]:
         """The keys of the routes on which a step waits for more alerts."""
         return [key for key, hold in self.holds.items() if hold.until is None]
+
+    def is_route_paging(self, channels: Collection[str]) -> bool:
+        """Return whether a route waits for an acknowledgement from one of these channels.
+
+        Those who were paged before a handover do not count until the handover escalates to them.
+        """
+        for key, escalation in self.paged.only_routes().escalations.items():
+            routed = self.routes.get(get_route_key(key))
+            if routed is None or not routed.unseen:
+                continue
+            paged = {page.channel for page in escalation.pages} if routed.handover else set(escalation.channels)
+            if not paged.isdisjoint(channels):
+                return True
+        return False
 
     def wait_until(self, deadline: datetime | None) -> None:
         """Record a time at which the paging state may change."""

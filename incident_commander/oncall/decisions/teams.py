@@ -102,9 +102,8 @@ def compute_responder_share(plan: PagingPlan, responder: Responder) -> Share:
     asked = [(request, name) for request, name in named if name]
     if not asked:
         return share
-    is_paged = any(plan.routes[key].unseen for key in find_own_chains(plan, responder) & plan.routes.keys())
     answers = tuple((request.id, name) for request, name in asked if name not in request.answered_by)
-    return replace(share, answers=answers, only_answers=not is_paged)
+    return replace(share, answers=answers, only_answers=not plan.is_route_paging(responder.channels))
 
 
 def _share_of_alerts(plan: PagingPlan, responder: Responder) -> Share:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
-from incident_commander.core.alert import Alert
+from incident_commander.core.alert import DECLARED_SOURCE, Alert
 from incident_commander.core.event import Event
 from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.llm.opinion import ModelOpinion
@@ -80,7 +80,7 @@ def format_incident_body(
         opinion: The model's conclusion, as `prepare_opinion_for_message` returns it.
         approvers: The people who are asked for the approval, if the recipient cannot give it.
         reports_model: Whether the model's conclusion is the news. It then comes first, where a phone shows it.
-        for_responder: Whether the recipient was added as a responder, and is asked to answer.
+        for_responder: Whether the recipient was added as a responder, and would only join by acknowledging.
         other_alerts: The names of the urgent alerts that the subject does not mention.
         setback: The setback of a fix that the subject reports. Its reason comes first.
     """
@@ -101,7 +101,7 @@ def format_incident_body(
         *story.fix.earlier,
         describe_fix(story).removesuffix(news).rstrip(),
         *(() if for_responder else _warn_approver(record, story)),
-        _answer_line(record) if for_responder else _format_step_line(record, story, setback),
+        _answer_line(story) if for_responder else _format_step_line(record, story, setback),
         _approvers_line(approvers),
         *_fix_lines(record, story),
         _withheld_detail(record),
@@ -176,7 +176,8 @@ def _since(record: IncidentRecord, now: datetime) -> str:
     if record.incident.silenced_until and not record.coded_status_reason.successor:
         verb = "Resolved" if record.incident.fixed_by_hand else "Closed"  # The problem may not have ended.
     ended_at = compute_incident_times(record).resolved_at or record.incident.ended_at or now
-    return f"{verb} at {_format_time(ended_at, now)}, after the alert at {alerted}"
+    start = "it was declared" if record.incident.sources == (DECLARED_SOURCE,) else "the alert"
+    return f"{verb} at {_format_time(ended_at, now)}, after {start} at {alerted}"
 
 
 def _format_time(moment: datetime, now: datetime) -> str:
@@ -200,9 +201,9 @@ def _describe_impact(record: IncidentRecord) -> str:
     return f"Affected: {'; '.join(part for part in (told, customers) if part)}" if told or customers else ""
 
 
-def _answer_line(record: IncidentRecord) -> str:
-    holder = format_as_one_line(record.incident.taken_by, 60)
-    working = f"{holder} is working on the incident. " if holder else ""
+def _answer_line(story: Story) -> str:
+    lead = format_as_one_line(story.team.lead, 60)
+    working = f"{lead} is working on the incident. " if lead else ""
     return f"{working}Acknowledge this page to join as a responder. You will not take over the incident."
 
 

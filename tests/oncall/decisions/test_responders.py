@@ -29,6 +29,7 @@ then = ["ben"]
 take_within_minutes = 60
 """
 ASKED = "CRITICAL, ana asks for help"
+PROMISE = "You will not take over the incident."
 
 
 @pytest.fixture
@@ -94,6 +95,29 @@ async def test_a_responder_whom_the_route_is_paging_acknowledges_both(on_call):
     assert await on_call.requests("errors") == {"ana": "answered"}
     assert (await on_call.incident("errors")).taken_by == "ana"
     assert await on_call.wait(3600) == []
+
+
+async def test_only_those_whom_no_route_is_paging_are_told_that_they_will_not_take_over(on_call):
+    await on_call.fire("errors")
+    await on_call.hand_over("errors", "cy", by="ana")
+    assert sorted(await on_call.add_responder("errors", "data")) == [f"cy: {ASKED}", f"dba: {ASKED}"]
+    promised = {attempt.to: PROMISE in attempt.message.body for attempt in on_call.attempts[-2:]}
+    assert promised == {"cy": False, "dba": True}
+
+
+@pytest.mark.parametrize("has_escalated", [False, True])
+async def test_a_responder_on_the_route_ends_a_handover_only_once_it_has_escalated_to_them(on_call, has_escalated):
+    await on_call.fire("errors")
+    await on_call.acknowledge("errors", by="cy")
+    await on_call.hand_over("errors", "dba", by="cy")
+    if has_escalated:
+        await on_call.wait(3600)
+    await on_call.add_responder("errors", "ana", by="cy")
+    assert (PROMISE in on_call.attempts[-1].message.body) != has_escalated
+    await on_call.acknowledge_for_team("errors", "ana")
+    assert await on_call.requests("errors") == {"ana": "answered"}
+    assert (await on_call.incident("errors")).taken_by == ("ana" if has_escalated else "")
+    assert bool(await on_call.wait(3600)) != has_escalated
 
 
 async def test_a_responder_can_choose_to_take_over(on_call):
