@@ -83,8 +83,9 @@ def format_call_line(story: Story) -> str:
 
 def list_update_lines(story: Story) -> list[str]:
     """Return a line for the latest internal update and one for the latest public update."""
-    return [
-        f"{'Public update' if update.public else 'Update'} by {update.by} at {update.at:%H:%M} UTC: "
-        f"{format_as_one_line(update.text, MAX_UPDATE_CHARACTERS)}"
-        for update in story.updates
-    ]
+    lines = []
+    for update in story.updates:
+        posted = f"{'Public update' if update.public else 'Update'} by {update.by} at {update.at:%H:%M} UTC"
+        corrected = f", corrected at {update.corrected_at:%H:%M} UTC" if update.corrected_at else ""
+        lines.append(f"{posted}{corrected}: {format_as_one_line(update.text, MAX_UPDATE_CHARACTERS)}")
+    return lines

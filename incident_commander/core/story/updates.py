@@ -24,6 +24,12 @@ def list_standing_notes(events: Iterable[Event]) -> list[Event]:
     return list(notes.values())
 
 
+def list_update_versions(events: Sequence[Event]) -> list[Event]:
+    """Return each version of the updates that were not withdrawn, with its own time and author, oldest first."""
+    standing = {update.id for update in list_updates(events)}
+    return [event for event in events if event.kind == "incident.noted" and event.payload.get("update") in standing]
+
+
 def list_updates(events: Iterable[Event]) -> list[StoryUpdate]:
     """Return the updates that were not withdrawn, newest first."""
     return [_read_update(note) for note in reversed(list_standing_notes(events)) if "update" in note.payload]

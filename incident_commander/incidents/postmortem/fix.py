@@ -120,11 +120,17 @@ def write_notes_section(record: IncidentRecord) -> Iterator[str]:
     yield "## Notes and updates"
     yield "\n>\n".join(
         f"> **{escape_markdown(note.actor, 40)}**, {format_postmortem_time(note.occurred_at, times)}"
-        f"{_NOTE_LABELS[note.payload.get('public')]}: {escape_markdown(words, max_length)}"
+        f"{_NOTE_LABELS[note.payload.get('public')]}{_describe_correction(note, times)}: "
+        f"{escape_markdown(words, max_length)}"
         for note, words in zip(shown, texts, strict=True)
     )
     if len(notes) > len(shown):
         yield f"The timeline has {text.format_count(len(notes) - len(shown), 'more note')}."
+
+
+def _describe_correction(note: Event, times: IncidentTimes) -> str:
+    by = escape_markdown(str(note.payload.get("corrected_by", "")), 40)
+    return f", corrected by {by} at {format_postmortem_time(note.recorded_at, times)}" if by else ""
 
 
 def _max_note_length(notes: Sequence[str]) -> int:

@@ -13,7 +13,7 @@ from incident_commander.core.record import IncidentRecord, reopens_incident
 from incident_commander.core.story import Story, select_cause_events
 from incident_commander.core.story.fix_purpose import is_guess
 from incident_commander.core.story.team import LEAD
-from incident_commander.core.story.updates import list_standing_notes
+from incident_commander.core.story.updates import list_update_versions
 from incident_commander.core.telemetry import Change
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import IncidentTimes, NamedTime, find_first_failing_measurement, is_response
@@ -93,7 +93,7 @@ def select_key_events(
     rows += (KeyEvent(at, words, "Change") for at, words in list_causing_changes(record, story, changes))
     rows += _list_findings(record, story)
     other_events = [event for event in record.of_kind(*_RANKS) if event is not response and event is not end]
-    other_events += (note for note in list_standing_notes(record.events) if "update" in note.payload)
+    other_events += list_update_versions(record.events)
     candidates = _merge_repeats(other_events, record)
     room = max(0, MAX_KEY_EVENTS - len(rows))
     most_important = sorted(candidates, key=lambda row: (row.rank, -row.at.timestamp()))[:room]
@@ -158,7 +158,9 @@ def _words(event: Event, record: IncidentRecord) -> str:
         case "role.set" if payload["role"] != LEAD:
             return ""
         case "incident.noted":
-            return f"{describe_ledger_event(event).title}: {payload['text']}"
+            versions = (note for note in record.of_kind(event.kind) if note.payload.get("update") == payload["update"])
+            remark = ", corrected later" if any(note.sequence > event.sequence for note in versions) else ""
+            return f"{describe_ledger_event(event).title}{remark}: {payload['text']}"
         case "incident.merged" | "merge.undone":
             words = text.add_reason(describe_ledger_event(event).title, str(payload["reason"]))
             return "" if event.actor == "response" else words  # Automatic merges could displace the fixes.

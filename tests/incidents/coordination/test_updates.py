@@ -1,6 +1,7 @@
 """An update reaches its audience without paging, and becomes public only after a preview."""
 
 import json
+import re
 from datetime import UTC, datetime, timedelta
 from unittest.mock import patch
 
@@ -85,6 +86,22 @@ async def test_a_correction_keeps_the_author_and_reaches_whom_the_first_text_men
     (update,) = (await read_story(team))["updates"]
     assert (update["by"], update["corrected_by"], update["text"]) == ("Ana", "Ben", "Some fail.")
     assert "cleo" in (await team.ben.delete(f"{team.path}/updates/{key}")).json()["notified"]
+
+
+async def test_the_postmortem_dates_an_update_and_its_correction_separately(team):
+    key = (await post(team, "The release broke it."))["update"]["id"]
+    await team.ana.post(f"{team.path}/roles", json={"person": "Ben", "role": "Lead"})
+    await team.ben.post(f"{team.path}/updates", json={"text": "The bank is down.", "corrects": key})
+    notes, _, events = (await team.ana.get(f"{team.path}/postmortem/file")).text.partition("## Key events")
+    assert re.search(r"\*\*Ana\*\*, [\d:]+ \(update\), corrected by Ben at [\d:]+: The bank is down\.", notes)
+    assert re.findall(r"\| ([^|]*(?:pdate by|the lead)[^|]*) \|", events) == [
+        "Update by Ana, corrected later: The release broke it.",
+        "Ana made Ben the lead",
+        "Corrected update by Ben: The bank is down.",
+    ]
+    await team.ana.post(f"{team.path}/hand-over", json={"to": "ben"})
+    await team.commander.notifications.watcher.look()
+    assert re.search(r"UTC, corrected at [\d:]+ UTC: The bank", (await list_messages(team, "ben"))[-1].body)
 
 
 async def test_only_a_previewed_text_of_a_responder_reaches_the_status_page(team):
