@@ -67,6 +67,8 @@ class _Roster:
         name, is_whole = str(event.payload["by"]), "scope" not in event.payload
         accepts_handover = bool(self.next_lead) and (is_whole or name.casefold() == self.next_lead.casefold())
         takes_over = is_whole and self._leads(event.payload.get("before"))
+        if takes_over and not accepts_handover and not self._leads(name, event.actor):
+            self._join(self.lead)  # They did not ask to leave, so they still get the updates.
         if not self.lead or accepts_handover or takes_over:
             self.former_leads += [self.lead] if self.lead else []
             self.lead, self.next_lead = name, ""

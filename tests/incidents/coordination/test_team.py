@@ -65,6 +65,22 @@ async def test_naming_a_lead_pages_nobody_and_keeps_the_earlier_lead_in_the_team
     assert (await team.cleo.post(f"{team.path}/roles", json={"person": "Ben", "role": ""})).status_code == 403
 
 
+async def test_a_lead_who_did_not_hand_over_stays_in_the_team_after_a_takeover(team):
+    await team.ben.post(f"{team.path}/take", json={})
+    assert await read_team(team) == ("Ben", "", {"Ana": ""})
+    posted = await team.ben.post(f"{team.path}/updates", json={"text": "The bank is down."})
+    assert "ana" in posted.json()["notified"]
+
+
+async def test_a_responder_is_told_who_leads_and_a_missing_role_is_reported(team):
+    await team.ana.post(f"{team.path}/roles", json={"person": "Ben", "role": "Lead"})
+    form = {"do": "add-responder", "incident": team.id, "name": "cleo"}
+    done = await run_incident_command(team.commander.operations, "Ana", form)
+    assert done.notice.startswith("Paging cleo. cleo cannot act on incidents when signed in.")
+    await read_team(team)
+    assert "Ben is working on the incident." in (await list_messages(team, "cleo"))[-1].body
+
+
 async def test_the_call_keeps_its_passcode_and_is_hidden_from_visitors(team):
     assert (await team.ana.post(f"{team.path}/call", json={"link": CALL})).json()["call"] == CALL
     assert (await read_story(team, team.cleo))["team"]["call"] == CALL

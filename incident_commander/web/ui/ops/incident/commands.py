@@ -19,6 +19,7 @@ from incident_commander.core.privacy.log_access import LogAccess
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.reader_zone import find_time_zone, parse_typed_time
+from incident_commander.core.texts.wording import join_sentences
 from incident_commander.fixes.catalogue import load_catalogue
 from incident_commander.incidents.people import edits, pins, requests
 from incident_commander.incidents.people.action_items import IssueAsked
@@ -94,7 +95,9 @@ async def run_incident_command(
             return await _assign(operations, key, entitlement, form)
         case "add-responder":
             wanted = ResponderAsked(name=form["name"], message=form["message"])
-            return Done((await add_responder(database, routing, key, by, wanted)).notice)
+            added = await add_responder(database, routing, key, by, wanted)
+            warnings = (describe_missing_role(routing, person) for person in added.request.people)
+            return Done(join_sentences(added.notice, *warnings))
         case "note" | "update" | "withdraw-update" | "role" | "call" | "follow-up" | "mark-follow-up":
             return Done(await run_coordination_command(operations, key, by, form))
         case "pin" | "unpin":
