@@ -66,6 +66,17 @@ async def test_the_postmortem_has_the_owner_and_the_date_even_after_it_was_edite
     assert await read_postmortem(team) == "# Ours"
 
 
+async def test_an_edited_postmortem_says_that_the_incident_was_reopened_until_it_is_edited_again(team):
+    download = f"{team.path}/postmortem/file"
+    await end(team)
+    await team.ana.post(f"{team.path}/postmortem", json={"markdown": "It took 3 minutes."})
+    (await team.ana.post(f"{team.path}/reopen", json={"reason": "It is back."})).raise_for_status()
+    await end(team)
+    assert "The incident was reopened after this version was written" in (await team.ana.get(download)).text
+    await team.ana.post(f"{team.path}/postmortem", json={"markdown": "It took 7 minutes."})
+    assert (await team.ana.get(download)).text.strip() == "It took 7 minutes."
+
+
 async def test_an_action_item_of_the_postmortem_keeps_its_id_when_it_gets_an_owner(team):
     await end(team)
     await team.ana.post(f"{team.path}/postmortem", json={"markdown": "# Ours\n\n- [ ] Call the *bank*\n"})
