@@ -27,6 +27,8 @@ MAX_CACHED_CHARACTERS = 400
 MAX_PASSES = 4
 """Masking one value can change how its neighbour is read, so a text is searched again until nothing is found."""
 
+_ESCAPABLE_PLACEHOLDER = re.compile(r"\\?" + PLACEHOLDER.pattern.removesuffix(r"\]") + r"\\?\]")
+"""Also matches a placeholder whose brackets were escaped for Markdown."""
 _ASCII_LOWER = {code: code + 32 for code in range(ord("A"), ord("Z") + 1)}
 _ESCAPED = {"n": "\n", "r": "\r", "t": "\t", '"': '"', "/": "/", "\\": "\\"}
 _ESCAPE = re.compile(r'\\[nrt"/\\]')
@@ -246,7 +248,7 @@ def _find_shape(shape: SecretShape, text: str, start: int, end: int) -> list[_Fo
 
 def _outside_placeholders(text: str, secrets: Iterable[_Found]) -> Iterator[_Found]:
     """Yield the parts of the secrets that have not been masked before."""
-    placeholders = PLACEHOLDER.finditer(text)
+    placeholders = _ESCAPABLE_PLACEHOLDER.finditer(text)
     placeholder = next(placeholders, None)
     for start, end, kind in secrets:
         pieces, position = [], start

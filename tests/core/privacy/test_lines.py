@@ -108,3 +108,8 @@ def test_masking_twice_changes_nothing(parts, joint):
 @pytest.mark.timeout(60)
 def test_a_long_hostile_text_is_masked_to_its_end(piece):
     assert redact_text(f"{piece * (60_000 // len(piece))}\n\npassword={PASSWORD}").endswith("password=[hidden]")
+
+
+def test_a_placeholder_that_was_escaped_for_markdown_is_not_masked_again():
+    assert redact_text(r"password=\[hidden\] and more") == r"password=\[hidden\] and more"
+    assert "hunter2" not in redact_text(r"password=\[hidden\]hunter2secret")
