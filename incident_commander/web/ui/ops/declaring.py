@@ -142,10 +142,11 @@ def render_declare_dialog() -> rx.Component:
 
 
 def render_declaration_result() -> rx.Component:
-    """Render who was paged, for the person who has just declared the displayed incident."""
+    """Render who was paged, for the person who has just declared the displayed incident, until it ends."""
     dismiss = render_event_button("Dismiss", style="quiet-button", on_click=DeclareState.hide_result)
     is_own = (DeclareState.result != "") & (DeclareState.declared_id == LiveState.head.id)
-    return rx.cond(is_own, _paging_note(DeclareState.result, DeclareState.result_pages, "declared", dismiss))
+    note = _paging_note(DeclareState.result, DeclareState.result_pages, "declared", dismiss)
+    return rx.cond(is_own & (LiveState.head.group != "over"), note)
 
 
 def _paging_note(text: str, pages: bool, name: str, *more: rx.Component) -> rx.Component:

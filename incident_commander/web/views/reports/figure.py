@@ -70,8 +70,9 @@ def build_postmortem_figure(record: IncidentRecord, snapshot: Snapshot) -> Postm
     lanes = [_lane(text.format_as_one_line(own[0].name, 34) + _count(own), own, start, end) for own in named]
     if others := sorted((each for own in groups[len(named) :] for each in own), key=lambda each: each.since):
         lanes.append(_lane(f"Other alerts{_count(others)}", others, start, end))
+    subject = "the incident was open" if all(alert.is_declaration for alert in alerts) else "the alerts fired"
     return PostmortemFigure(
-        title=f"When the alerts fired (times in {format_zone_name(start)})",
+        title=f"When {subject} (times in {format_zone_name(start)})",
         lanes=tuple(lanes),
         ticks=_ticks(start, end),
     )
