@@ -156,3 +156,9 @@ def test_a_models_suggestion_is_labelled_and_does_not_become_the_cause(question)
     assert "Suggested by the model, and not confirmed: a problem in core-db. A checksum differs." in answer.text
     assert "root cause is in" not in answer.text
     assert ("You can order this action" in answer.text) is ("do" in question)
+
+
+def test_a_question_about_the_lead_gets_their_name():
+    data = inconclusive()
+    record = IncidentRecord(data.record.incident.updated({"taken_by": "Ana"}), data.record.events)
+    assert search_incident_facts("Who is the lead?", replace(data, record=record)).facts[0].text == "Lead: Ana."

@@ -10,7 +10,7 @@ from incident_commander.core.base import get_utc_now
 from incident_commander.core.llm.questions import CitableFact, LocalAnswer
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import build_story
-from incident_commander.core.story.sentences import describe_cause
+from incident_commander.core.story.sentences import describe_cause, describe_team
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import describe_changed_metric
 from incident_commander.diagnosis.call_graph import find_service_names_in_text
@@ -181,6 +181,8 @@ def _overview(data: IncidentData) -> Iterator[str]:
     yield text.join_sentences(f"Affected: {text.add_full_stop(overview.affected)}", describe_symptom(data))
     yield text.join_sentences(f"Fix: {story.fix.summary}", story.fix.reason)
     yield f"Next step: {story.next_step.text}"
+    if story.team.lead:
+        yield describe_team(story) or f"Lead: {story.team.lead}."
     if data.is_blind:
         yield explain_missing_telemetry(data).text
     for suggestion in list_open_suggestions(record):
