@@ -63,7 +63,7 @@ async def save_version(
     """Add a version. Raises NotPossible if `asked.revision` shows that somebody has saved a newer version."""
     earlier = await read_report_versions(unit, report, incident_id)
     if earlier and asked.revision not in (None, len(earlier)):
-        raise NotPossible(f"{earlier[-1].by} has edited this report since you opened it; copy your text and reload")
+        raise NotPossible(f"this report was edited by {earlier[-1].by} after you opened it; copy your text and reload")
     if report == POSTMORTEM:
         await record_manual_change(unit, incident_id, "postmortem.edited", by, {"markdown": asked.markdown})
     else:

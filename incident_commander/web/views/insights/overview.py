@@ -72,7 +72,7 @@ def build_tables_view(
         ),
         alerts_note=join_sentences(
             f"Night is {NIGHT} in the time zone of the person paged, or else in {get_reader_zone()}.",
-            "A page that reached several people counts once here, and once for each person in the next table.",
+            "Pages to several people about one incident count once here, and once for each person in the next table.",
         ),
         people_note=join_sentences(
             "This table counts only the services of your role." if reader.people_within != reader.within else "",

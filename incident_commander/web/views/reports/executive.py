@@ -202,7 +202,7 @@ def _describe_night_pages(alerts: InsightTable) -> Iterator[str]:
     yield "## Night pages"
     yield (
         f"**{nights:,} of {text.format_count(pages, 'page')}** went out at night. Night is {NIGHT} in the time zone of "
-        f"the person paged, or else in {get_reader_zone()}. A page that reached several people counts once."
+        f"the person paged, or else in {get_reader_zone()}. Pages to several people about one incident count once."
     )
     rows = [row for row in alerts.rows if row.tallies[NIGHT_PAGES.key].value]
     rows.sort(key=lambda row: row.tallies[NIGHT_PAGES.key].value or 0, reverse=True)
