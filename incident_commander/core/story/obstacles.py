@@ -163,9 +163,9 @@ def _is_about_voted_plan(escalation: Event, since_vote: IncidentRecord, plan: Pl
 
     A request can end without an answer, because the policy decides again when a backup has been restored.
     """
-    if since_vote.latest("approval.answered", "order.given", "order.accepted"):
-        return False
     requests = since_vote.of_kind("approval.requested")
+    if since_vote.latest("order.given", "order.accepted") or (requests and since_vote.latest("approval.answered")):
+        return False
     return all(event.payload["plan"] == plan.digest and event.sequence < escalation.sequence for event in requests)
 
 
