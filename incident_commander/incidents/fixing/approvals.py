@@ -1,7 +1,7 @@
 """Handles approvals: pending requests, people's answers, and the plans that an answer covers or changes."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -115,7 +115,7 @@ class NotAwaiting(Exception):
 
 
 class NotPermitted(NotAwaiting):
-    """The policy restricts who may answer this request, and does not list this person."""
+    """This person may not answer the request, for example because of their role or the policy."""
 
 
 class CannotRunNow(NotAwaiting):
@@ -203,7 +203,7 @@ class Approvals:
         Raises:
             UnknownIncident: There is no such incident.
             NotAwaiting: No approval request matches this answer.
-            NotPermitted: The policy does not allow this person to answer.
+            NotPermitted: The policy or the role of `responder` does not allow this person to answer.
             CannotRunNow: The gate would refuse the approved fix now. The request stays open.
             OutOfBounds: The catalogue does not allow these arguments.
         """
@@ -213,6 +213,7 @@ class Approvals:
             _check_repeated(record, plan, answer, reviewer)
             return
         _check_answerable(record, option, by, now, may_answer_proposal=may_answer_proposal)
+        _check_role(option.plan, scope, responder.approves_for if responder else None)
         despite = compute_warning_key(record, option)
         if answer == "approved":
             _check_read(option, steps, despite, shown)
@@ -324,8 +325,7 @@ async def acknowledge_for_approver(
     database: Database, routing: Routing, incident: Incident, approver: Responder, reason: str = "approved the fix"
 ) -> None:
     """Acknowledge an approver's part of an incident. A program would not notice a failure, so its approval does not."""
-    services, name = approver.services, approver.name
-    may_respond = services is None or any(service.lower() in services for service in incident.established_services)
+    name, may_respond = approver.name, approver.may_respond_to(incident.established_services)
     if not incident.traits.staffed or not may_respond or approver.is_program:
         return
     share = await load_responder_share(database, routing, incident.id, approver)
@@ -356,6 +356,15 @@ def _check_answerable(
         raise NotPermitted(
             "a model's proposal can be answered in Slack only if IC_SLACK_APPROVERS is set; use the incident's page"
         )
+
+
+def _check_role(plan: Plan, scope: str, approves_for: Collection[str] | None) -> None:
+    if approves_for is None:
+        return
+    if missing := [target for target in plan.listed_targets if target.lower() not in approves_for]:
+        raise NotPermitted(f"your account needs the approver role for {text.join_with_and(missing)}")
+    if scope == "class":
+        raise NotPermitted("your account needs the approver role for all services to approve later fixes too")
 
 
 def _check_approver(record: IncidentRecord, approvers: tuple[str, ...], by: str) -> None:

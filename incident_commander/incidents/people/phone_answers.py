@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from incident_commander.core.access.rights import Forbidden
 from incident_commander.core.oncall.phone_numbers import is_same_number
 from incident_commander.core.store import Database, Unit, UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible, record_manual_change
@@ -18,6 +19,7 @@ from incident_commander.oncall.channels.twilio import (
 )
 from incident_commander.oncall.channels.twilio_errors import DeliveryReport
 from incident_commander.oncall.decisions.histories import load_paging_inputs
+from incident_commander.oncall.decisions.teams import Responder
 from incident_commander.oncall.incident_text import build_incident_url
 from incident_commander.oncall.replies.judging import AnsweredIncident, NotApplied
 from incident_commander.oncall.replies.mistakes import Mistakes
@@ -215,13 +217,16 @@ class PhoneAnswers:
         try:
             incident, history, known, silences, _ = await load_paging_inputs(unit, self._routing, paged.id, now)
             in_trial_mode = await load_active_trial_mode(unit, now) is not None
+            responder = Responder.recognise_person(self._routing, page.person)
             answered = AnsweredIncident(
-                paged, page.person, incident, history, known, self._routing, silences, now, in_trial_mode
+                paged, responder, incident, history, known, self._routing, silences, now, in_trial_mode
             )
             apply = self._acknowledge if answer == "acknowledge" else self._escalate
             return _Result(True, await apply(unit, answered, f"{answer}d with {how}"))
         except NotApplied as refusal:
             return _Result(False, str(refusal))
+        except Forbidden as refusal:
+            return _Result(False, f"Nothing was changed, because {refusal}.")
         except (UnknownIncident, NotPossible):
             return _Result(False, "That incident has ended, so your response had no effect.")
 

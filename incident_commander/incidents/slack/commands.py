@@ -11,6 +11,7 @@ from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.oncall.slack_names import format_slack_name
 from incident_commander.core.store import Database, UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible
+from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.oncall.incident_text import build_incident_url
 from incident_commander.oncall.routes.routing import Routing
 
@@ -70,7 +71,7 @@ class SlashCommands:
             first = invalid.errors()[0]
             return f"Nothing was done. Check the {first['loc'][0]}: {first['msg'].removeprefix('Value error, ')}."
         except (Forbidden, NotPossible, Overloaded, UnknownIncident, UnknownPerson) as refusal:
-            return f"Nothing was done: {refusal}."
+            return add_full_stop(f"Nothing was done: {refusal}")
         return _USAGE.format(command=sent.command)
 
     async def _declare(self, sent: SlashCommand, service: str, severity: str, title: str, description: str) -> str:
@@ -103,9 +104,7 @@ class SlashCommands:
         return (await add_responder(self.database, self.routing, key, sent.by, asked)).notice
 
     def _rights(self, sent: SlashCommand) -> Rights:
-        """Return the rights of the user's account. As with the buttons, no role limits a user without an account."""
-        account = self.routing.directory.account_of(sent.user_id, sent.user_name)
-        return account.rights if account else Rights.everywhere("respond")
+        return self.routing.directory.find_rights(sent.user_id, sent.user_name)
 
 
 def _strip_quotes(word: str) -> str:

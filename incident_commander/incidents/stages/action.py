@@ -5,9 +5,8 @@ from functools import partial
 from incident_commander.core.event import Event
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.manual import Order
-from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.plan import ApprovalAnswer, Plan
 from incident_commander.core.fixes.verdict import FixVerdict, is_harm
-from incident_commander.core.store import Database
 from incident_commander.core.story.approval import find_unused_approval
 from incident_commander.fixes.policy.unverified import clear_unverified
 
@@ -15,7 +14,6 @@ from ..fixing.actions import Acted, run_plan_action
 from ..fixing.approvals import find_earlier_approval
 from ..fixing.by_hand import note_run_by_hand
 from ..fixing.new_alerts import NewAlertWatch
-from ..fixing.outdated_approvals import explain_outdated_approval
 from ..fixing.setbacks import has_only_cleared_alerts, report_fix_setback
 from ..fixing.undo import handle_failed_fix, keep_fix, read_last_run, undo_fix
 from ..fixing.verification import FixWatch, register_checks
@@ -47,7 +45,8 @@ class ActionStages(BaseStages):
         if not has_started and (refusal := refuse_without_executor(plan, context.environment)):
             await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": refusal})
             return await _refuse_to_start(context, refusal.reason)
-        if not has_started and (reason := await _explain_invalid_approval(self.database, context, plan, certificate)):
+        relied_on = None if has_started else await _find_needed_approval(context, plan, certificate)
+        if relied_on and (reason := await self._explain_outdated(context, relied_on, plan)):
             return await _refuse_to_start(context, f"No action was taken. {reason}")
         unprovable = await register_checks(context, plan)
         if unprovable:
@@ -157,16 +156,12 @@ async def _refuse_to_start(context: StageContext, reason: str) -> Next:
     return "stop"
 
 
-async def _explain_invalid_approval(
-    database: Database, context: StageContext, plan: Plan, proof: Certificate | Order
-) -> str:
-    """Return why the approval on which a plan would run no longer counts, or an empty string if it does."""
-    record, environment = context.record, context.environment
+async def _find_needed_approval(context: StageContext, plan: Plan, proof: Certificate | Order) -> ApprovalAnswer | None:
+    """Return the approval on which a plan would run, or None if it runs without one."""
+    record = context.record
     if isinstance(proof, Order):
         answers = (answer for answer in reversed(record.approvals) if answer.plan == plan.digest)
-        approval = next(answers, None) if proof.is_approved_proposal else proof.approval
-    elif record.authorisation and record.authorisation.decision == "allow":
-        approval = None
-    else:
-        approval = find_earlier_approval(record, plan, await environment.clock.now())
-    return await explain_outdated_approval(database, record, approval, plan, environment)
+        return next(answers, None) if proof.is_approved_proposal else proof.approval
+    if record.authorisation and record.authorisation.decision == "allow":
+        return None
+    return find_earlier_approval(record, plan, await context.environment.clock.now())

@@ -10,7 +10,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.fixes.ballot import Certificate, QuorumRule
 from incident_commander.core.fixes.manual import Order
-from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.fixes.plan import ApprovalAnswer, Plan
 from incident_commander.core.llm.requests import NO_AI_ANSWERS, AiAnswers
 from incident_commander.core.ports import Environment, MemoryPort, Notifier
 from incident_commander.core.reason_codes import ReasonCode
@@ -20,12 +20,14 @@ from incident_commander.core.times import find_late_recovery
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.catalogue import Catalogue
 from incident_commander.fixes.policy.gate import Gate
+from incident_commander.oncall.routes.routing import Routing
 
 from ..collecting.earlier_outages import list_earlier_outages, mark_verified_fixes, remove_outages
 from ..collecting.observe import collect_telemetry, find_wave_start, has_telemetry
 from ..collecting.other_outages import remove_other_outages
 from ..ending import determine_final_status
 from ..fixing.check_data import explain_unseen_recovery
+from ..fixing.outdated_approvals import explain_outdated_approval
 from ..fixing.setbacks import report_fix_setback
 from ..fixing.trust import TrustStore
 from ..learning.service import Learning
@@ -58,6 +60,7 @@ class BaseStages:
         read_elsewhere: Has another worker read and diagnose an incident, if the incident holds a slot of that worker.
         summarise: Requests the summary of a case for the Investigate tab, without waiting for it.
         is_sender_authenticated: Returns whether an alert can be believed without asking the monitoring system.
+        routing: Finds the account of somebody who has approved a fix in Slack.
     """
 
     database: Database
@@ -81,6 +84,7 @@ class BaseStages:
     summarise: Callable[[Case, Diagnosis | None], None] = lambda case, diagnosis: None
     is_sender_authenticated: Callable[[Alert], bool] = lambda _: False
     first_readings: FirstReadings = field(default_factory=FirstReadings)
+    routing: Routing = field(default_factory=lambda: Routing(()))
 
     @property
     def advisor(self) -> AiAdvisor | None:
@@ -136,6 +140,11 @@ class BaseStages:
             self.first_readings.keep(context, case)
         context.gaps = case.observations.gaps
         return case
+
+    async def _explain_outdated(self, context: StageContext, approval: ApprovalAnswer | None, plan: Plan) -> str:
+        return await explain_outdated_approval(
+            self.database, self.routing, context.record, approval, plan, context.environment
+        )
 
     async def _skips_vote(self, context: StageContext) -> bool:
         """Return whether the incident has no telemetry, so that the agents could only abstain.

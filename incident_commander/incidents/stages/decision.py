@@ -29,7 +29,6 @@ from ..fixing.authorisation import (
     is_waiting_for_metrics,
 )
 from ..fixing.other_fixes import explain_wait_for_other_fix
-from ..fixing.outdated_approvals import explain_outdated_approval
 from ..fixing.setbacks import report_fix_setback
 from ..model.blocked_fixes import add_missing_settings, explain_blocked_cure, explain_dry_run, require_executor
 from ..people.orders import explain_order_refusal
@@ -129,7 +128,7 @@ class DecisionStages(BaseStages):
             await _note_decision(context, plan, decided)
             return await escalate_incident(context, refused)
         approval = find_earlier_approval(context.record, plan, now)
-        if await explain_outdated_approval(self.database, context.record, approval, plan, context.environment):
+        if await self._explain_outdated(context, approval, plan):
             approval = None
         needs_approval = bool(explain_missing_approval(decided, approval, plan, now))
         await _note_decision(context, plan, decided, None if needs_approval else approval)
@@ -237,9 +236,7 @@ class DecisionStages(BaseStages):
             reason = f"{answer.by} changed the arguments of the action: {text.describe_plan(plan)}."
             return await _open_round(context, "edited", reason, (wanted.digest, nothing))
         await context.flush()
-        if reason := await explain_outdated_approval(
-            self.database, context.record, context.record.approval, plan, context.environment
-        ):
+        if reason := await self._explain_outdated(context, context.record.approval, plan):
             return await _open_round(context, "stale", reason, None)
         age = now - certificate.issued_at
         if age >= MAX_VOTE_AGE_AT_APPROVAL:

@@ -14,10 +14,10 @@ from incident_commander.core.texts.messages import format_shortened_list
 
 from ..routes.routing import NOBODY, Routing
 from .due_pages import compute_paging_plan
-from .histories import load_paging_inputs
+from .histories import load_paging_inputs, load_paging_state
 from .history import Condition, PagingHistory
 from .paging_plan import PagingPlan
-from .teams import Responder, Share, find_foreign_alerts, find_own_chains
+from .teams import Responder, Share, compute_responder_share, find_foreign_alerts, find_own_chains
 
 _MAX_NAMES = 3
 
@@ -28,11 +28,18 @@ class OtherTeam(Forbidden):
 
 @dataclass(frozen=True, slots=True)
 class Entitlement:
-    """Checks a responder's changes to incidents. Each method raises OtherTeam or UnknownIncident."""
+    """Checks a responder's changes to incidents. Each method raises Forbidden or UnknownIncident."""
 
     database: Database
     routing: Routing
     responder: Responder
+
+    async def to_respond(self, incident_id: IncidentId, *, only_acknowledges: bool) -> None:
+        """Check the role of somebody who has not signed in. Whoever was paged may acknowledge without it."""
+        incident, plan, _ = await load_paging_state(self.database, self.routing, incident_id)
+        was_paged = find_own_chains(plan, self.responder) or compute_responder_share(plan, self.responder).answers
+        if not (self.responder.may_respond_to(incident.established_services) or (only_acknowledges and was_paged)):
+            raise Forbidden("your account needs the responder role for a service of this incident")
 
     async def to_take(self, incident_id: IncidentId, share: Share) -> None:
         """Check that the responder may acknowledge or hand over this part of an incident."""

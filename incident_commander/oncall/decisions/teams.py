@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 
+from incident_commander.core.access.rights import Forbidden
 from incident_commander.core.base import IncidentId
 from incident_commander.core.store import Database
 
@@ -53,12 +54,15 @@ class Responder:
         channels: The channels on which a person is paged. A program has none.
         services: The services to which their role is limited, in lower case, or None if it covers all services.
         uses_token: Whether they act through the API with a token, and not on a page or in a message.
+        approves_for: The services for which they may approve, in lower case. None if they may for all services, or if
+            they are signed in, because the access rule of their request has then been checked.
     """
 
     name: str = ""
     channels: Collection[str] = ()
     services: Collection[str] | None = None
     uses_token: bool = False
+    approves_for: Collection[str] | None = None
 
     @property
     def is_program(self) -> bool:
@@ -72,15 +76,24 @@ class Responder:
 
     @classmethod
     def recognise_person(cls, routing: Routing, name: str, *aliases: str) -> "Responder":
-        """Return the responder for a person who has not signed in. If they have an account, its role applies."""
+        """Return the responder for a person who has not signed in. If they have an account, its role applies.
+
+        Raises:
+            Forbidden: Their account was revoked, or has lost all its roles.
+        """
         names = aliases or (name,)
-        account = routing.directory.account_of(*names)
-        return cls(name, routing.channels_of(*names), account.rights.within("respond") if account else None)
+        rights = routing.directory.find_rights(*names)
+        if not rights.held:
+            raise Forbidden("your account has no access any more")
+        return cls(name, routing.channels_of(*names), rights.within("respond"), approves_for=rights.within("approve"))
+
+    def may_respond_to(self, services: Iterable[str]) -> bool:
+        """Return whether the responder's role covers at least one of the services."""
+        return self.services is None or any(name.lower() in self.services for name in services)
 
     def has_role_for(self, condition: Condition) -> bool:
         """Return whether the responder's role covers the service of these alerts."""
-        services = self.services
-        return services is None or any(name.lower() in services for name in condition.criteria.established_services)
+        return self.may_respond_to(condition.criteria.established_services)
 
 
 async def load_responder_share(

@@ -39,7 +39,7 @@ class AnsweredIncident:
     """
 
     paged: PagedIncident
-    person: str
+    responder: Responder
     incident: Incident
     history: PagingHistory
     known: NotifiedState | None
@@ -47,6 +47,11 @@ class AnsweredIncident:
     silences: Sequence[Silence]
     now: datetime
     in_trial_mode: bool
+
+    @property
+    def person(self) -> str:
+        """The name of the person who answers."""
+        return self.responder.name
 
     def to_acknowledge(self) -> tuple[Share, bool]:
         """Return the part that the person acknowledges, and whether other alerts stay unacknowledged.
@@ -98,7 +103,7 @@ class AnsweredIncident:
         earlier = {key: each for key, each in plan.paged.escalations.items() if each.started_at <= self.paged.at}
         # The alerts that trial mode holds back still belong to their own teams.
         as_paged = replace(self._plan(self.known, with_held=True), paged=IncidentEscalations(escalations=earlier))
-        share = compute_responder_share(as_paged, Responder.recognise_person(self.routing, self.person))
+        share = compute_responder_share(as_paged, self.responder)
         silences = tuple(each for each in self.silences if each.applies_to(self.incident))
         tentative = Acknowledgement(self.person, self.paged.seen, self.now, silences, share.scope)
         self.history.responsibility.acknowledge(tentative)

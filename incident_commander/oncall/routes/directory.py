@@ -8,7 +8,7 @@ from datetime import timedelta
 from types import MappingProxyType
 from typing import Protocol
 
-from incident_commander.core.access.rights import Rights
+from incident_commander.core.access.rights import ROLES, Rights
 from incident_commander.core.privacy.log_access import LogAccess
 from incident_commander.core.utilities.grouping import deduplicate_by_key
 
@@ -221,6 +221,15 @@ class Directory:
             elif listed.link_by_name:
                 names = (person.name, *listed.names)
         return next((self._accounts[name.casefold()] for name in names if name.casefold() in self._accounts), None)
+
+    def find_rights(self, *names: str) -> Rights:
+        """Return the rights of somebody who answers in Slack, by phone or with a link, and so has not signed in.
+
+        The first name that leads to an account decides, so put a name that they cannot choose first. No role limits
+        somebody without an account.
+        """
+        account = next(filter(None, map(self.account_of, names)), None)
+        return account.rights if account else Rights.everywhere(*ROLES["approver"])
 
     def identify(self, name: str) -> str:
         """Return the one name under which a person is recorded: that of their account, or else the given one.

@@ -137,4 +137,5 @@ def _stages(
         assess=assessor.assess,
         learning=learning,
         is_sender_authenticated=partial(is_sender_authenticated, settings, secret=base.alert_secret),
+        routing=environments.routing,
     )

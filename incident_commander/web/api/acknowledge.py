@@ -11,13 +11,14 @@ from fastapi.responses import HTMLResponse
 from incident_commander.core.access import Operator
 from incident_commander.core.access.accounts import Accounts
 from incident_commander.core.access.origins import Origins
-from incident_commander.core.access.rights import Rights
+from incident_commander.core.access.rights import Forbidden, Rights
 from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.drill import is_drill_id
 from incident_commander.core.incident import Incident
 from incident_commander.core.privacy.log_access import LogAccess, limit_logs_to
 from incident_commander.core.store import UnknownIncident
 from incident_commander.core.texts.proposal_texts import NEEDS_REVIEW
+from incident_commander.core.texts.wording import format_clause_as_sentence
 from incident_commander.incidents.collecting.file_diffs import read_file_diffs
 from incident_commander.incidents.fixing.approvers import may_approve
 from incident_commander.incidents.people.assignment import record_acknowledgement
@@ -152,6 +153,8 @@ async def _respond(
         onward = CardChoice("Open incident", build_incident_url(notifications.page, incident_id))
         choices = () if is_drill_id(incident_id) else (onward,)
         page, status = render_refusal_page("This link cannot be used", str(error), *choices), 403
+    except Forbidden as refusal:
+        page, status = render_refusal_page("This link cannot be used", format_clause_as_sentence(str(refusal))), 403
     except UnknownIncident:
         page, status = render_refusal_page("This incident no longer exists", "There is nothing to acknowledge."), 404
     return await build_card_response(services.database, page, status)

@@ -10,8 +10,10 @@ from pydantic import BaseModel, JsonValue, TypeAdapter, ValidationError
 from starlette.background import BackgroundTask
 
 from incident_commander.core.access import BadReason, validate_reason
+from incident_commander.core.access.rights import Forbidden
 from incident_commander.core.access.slack_signature import SIGNATURE_HEADER, TIMESTAMP_HEADER, NotFromSlack
 from incident_commander.core.store import UnknownIncident
+from incident_commander.core.texts.wording import add_full_stop
 from incident_commander.fixes.catalogue import OutOfBounds
 from incident_commander.incidents.fixing.approvals import NotAwaiting, NotPermitted
 from incident_commander.incidents.people.assignment import acknowledge_own_share
@@ -27,7 +29,7 @@ from incident_commander.incidents.slack.message import (
 )
 from incident_commander.incidents.slack.threads import SlackEvent, TooManyQuestions
 from incident_commander.oncall.channels import SlackRefused
-from incident_commander.oncall.decisions.entitlement import Entitlement, OtherTeam
+from incident_commander.oncall.decisions.entitlement import Entitlement
 from incident_commander.oncall.decisions.teams import Responder
 
 from .alerts.body import read_bytes
@@ -192,6 +194,7 @@ async def _verify_request(services: ApiServices, request: Request) -> tuple[Slac
         )
     except NotFromSlack as error:
         raise Refused(401, error.field, "", str(error), error.remedy) from error
+    await services.operations.personal_channels.load()  # so that a revocation or a change of roles applies at once
     return app, body
 
 
@@ -216,8 +219,8 @@ async def _answer(services: ApiServices, app: SlackApp, press: Press) -> PressRe
         return PressResult(
             answered=False, outcome=f"Not answered: {refusal}. Write it into the field, then press again."
         )
-    except (NotAwaiting, NotPermitted, NotPossible, OtherTeam, OutOfBounds) as refusal:
-        return PressResult(answered=False, outcome=f"Not answered: {refusal}.")
+    except (NotAwaiting, NotPermitted, NotPossible, Forbidden, OutOfBounds) as refusal:
+        return PressResult(answered=False, outcome=add_full_stop(f"Not answered: {refusal}"))
 
 
 async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
@@ -226,7 +229,9 @@ async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
     responder = Responder.recognise_person(
         routing, press.by, press.user_id, press.by.removesuffix(f" (Slack {press.user_id})")
     )
+    entitlement = Entitlement(services.database, routing, responder)
     if press.pressed == "take":
+        await entitlement.to_respond(press.incident_id, only_acknowledges=True)
         share = await acknowledge_own_share(services.database, routing, press.incident_id, responder, reason)
         async with services.database.read() as unit:
             title = (await unit.incidents.get(press.incident_id)).title
@@ -234,7 +239,8 @@ async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
             return f"{press.by} has joined as a responder: {title}"
         return f"Acknowledged by {press.by}{' for their own team' if share.others else ''}: {title}"
     if press.pressed == "close":
-        await Entitlement(services.database, routing, responder).to_close(press.incident_id)
+        await entitlement.to_respond(press.incident_id, only_acknowledges=False)
+        await entitlement.to_close(press.incident_id)
         closed = await services.operations.manual.close(press.incident_id, press.by, reason)
         return f"Closed by {press.by}: {closed.title}"
     denied = press.pressed == "deny"

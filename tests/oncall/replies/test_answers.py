@@ -6,9 +6,11 @@ from datetime import timedelta
 import httpx
 import pytest
 
+from incident_commander.core.access.rights import Rights
 from incident_commander.incidents.event_text import describe_ledger_event
 from incident_commander.incidents.people.responders import ResponderAsked, add_responder
 from incident_commander.oncall.replies.sent_pages import PREFIX
+from incident_commander.oncall.routes.directory import PagingAccount
 from incident_commander.oncall.routes.routing_file import load_routing
 from incident_commander.oncall.service import Notifications
 from tests.mock_twilio import SID, TOKEN, reply, twilio_url
@@ -300,3 +302,12 @@ async def test_an_added_responder_joins_by_reply_without_taking_the_incident(sho
     assert await shop.texts(BEN, code) == "You have joined the incident as a responder."
     assert len(await shop.events("Errors", "responder.answered")) == 1
     assert (names(await shop.wait(400)), (await shop.incident("Errors")).taken_by) == (["ana call"], "")
+
+
+@pytest.mark.parametrize("words", ["", "esc"])
+async def test_a_person_whose_access_was_revoked_cannot_answer_a_page(shop, words):
+    await shop.fire("Errors")
+    await shop.notifications.routing.replace_accounts([PagingAccount("ana", Rights())])
+    assert "has no access" in await shop.texts(ANA, f"{words} {shop.last(ANA).code}")
+    assert (await shop.incident("Errors")).taken_by == ""
+    assert await shop.events("Errors", "page.escalated") == []

@@ -38,6 +38,7 @@ READS = {
     "learning.fit_weights",
     "memory.summarise_memories",
     "memory.load_totals",
+    "personal_channels.load",
     "quarantine.list_active",
     "risks.list_risks",
     "risks.sources",

@@ -130,3 +130,11 @@ async def test_a_models_answer_updates_one_reply_as_plain_text_and_holds_up_no_e
     assert "evil" not in reply["text"]
     assert "working" not in json.dumps(reply)
     assert "Question: why is a &lt;b&gt;?" in model.sent[-1].lines("earlier")
+
+
+async def test_a_user_whose_account_may_not_read_the_incident_gets_no_answer(tmp_path, theirs):
+    async with app(tmp_path, theirs) as team:
+        await team.invitation("U0VIC", "viewer:cart")
+        await send(team, mention(f"{await team.incident('orders')} is orders ok?", "1.1", user="U0VIC"))
+        await answer_all(team)
+    assert [first_text(each) for each in theirs.messages] == ["Your account may not read this incident."]

@@ -42,6 +42,7 @@ MAX_QUESTION_AGE = timedelta(hours=1)
 """The age at which a waiting question is discarded. Questions can reach this age during an outage, for example."""
 _INCIDENT = re.compile(r"(?:https?://\S*/)?\b(inc-\w+)\S*", re.ASCII)
 _NOT_ALLOWED = "You cannot ask questions here, because you are not in IC_SLACK_APPROVERS."
+_NO_ROLE = "Your account may not read this incident."
 _NO_INCIDENT = "This thread is not about a known incident. Add the incident's ID or link to your question."
 _FAILED = "The question could not be answered. See the server's log."
 
@@ -122,6 +123,10 @@ class SlackThreads:
         operations, asker = self.operations, Asker(f"slack-{mention.channel}-{mention.thread_ts}", may_spend=True)
         try:
             data = await IncidentData.of_stored(mention.incident, operations.database, operations.environments)
+            rights = operations.notifications.routing.directory.find_rights(mention.user)
+            if not rights.has("read", data.record.incident.established_services):
+                yield _notice(_NO_ROLE)
+                return
             data = replace(
                 data, record=redact_record_for_messages(data.record, may_quote=self.message_text.may_quote_model)
             )
