@@ -190,7 +190,8 @@ class Approvals:
         may_answer_proposal: bool = True,
         steps: int | None = None,
         reviewer: Reviewer | None = None,
-    ) -> None:
+        requested_at: datetime | None = None,
+    ) -> ApprovalAnswer | None:
         """Deliver a person's answer durably. A duplicate answer has no effect, even if another person sends it.
 
         `shown` is the `disagreement_key` of the request that the person saw. None stands for the current request.
@@ -199,6 +200,10 @@ class Approvals:
         from a Slack channel in which everybody can press the buttons. `steps` is the number of steps that a program
         knows the plan to have. It is None if the person answers on a page or message that shows them all.
         `reviewer` is given only by the page that shows a written fix, which nothing else can approve.
+        `requested_at` is the time of the request that a message shows. A newer request may have other warnings.
+
+        Returns:
+            The earlier answer if this one only repeats it, or else None.
 
         Raises:
             UnknownIncident: There is no such incident.
@@ -210,13 +215,12 @@ class Approvals:
         record, now = await load_record(self._database, incident_id), datetime.now(UTC)
         option = next((each for each in list_open_options(record) if each.request.plan == plan), None)
         if option is None:
-            _check_repeated(record, plan, answer, reviewer)
-            return
+            return _check_repeated(record, plan, answer, reviewer)
         _check_answerable(record, option, by, now, may_answer_proposal=may_answer_proposal)
         _check_role(option.plan, scope, responder.approves_for if responder else None)
         despite = compute_warning_key(record, option)
         if answer == "approved":
-            _check_read(option, steps, despite, shown)
+            _check_read(option, steps, despite, shown, requested_at)
             if digest := option.plan.written_fix:
                 require_review(record, digest, reviewer)
             # The gate would refuse it too, but only after the approval has used up the request.
@@ -245,6 +249,7 @@ class Approvals:
             await self._answer_proposal(record, option.proposal, given)
         if answer == "approved" and responder is not None:
             await acknowledge_for_approver(self._database, self._routing, record.incident, responder)
+        return None
 
     async def _record_approval(self, incident_id: IncidentId, option: ApprovalOption, given: ApprovalAnswer) -> None:
         """Show a delivered approval at once, even if its workflow is not running. That stores the same event."""
@@ -374,8 +379,12 @@ def _check_approver(record: IncidentRecord, approvers: tuple[str, ...], by: str)
         )
 
 
-def _check_read(option: ApprovalOption, steps: int | None, warning_key: str, shown: str | None) -> None:
-    """Check that an approver knows of all steps, and of what the model has since said against the fix."""
+def _check_read(
+    option: ApprovalOption, steps: int | None, warning_key: str, shown: str | None, requested_at: datetime | None
+) -> None:
+    """Check that an approver knows of this request, of all steps, and of what the model has since said against it."""
+    if requested_at not in (None, option.requested_at):
+        raise NotAwaiting("this request was replaced by a newer one; read that one before you answer")
     if steps not in (None, count := len(option.plan.all_steps)):
         raise NotAwaiting(f"this fix has {text.format_count(count, 'step')}; to approve it, set `steps` to {count}")
     if warning_key and shown not in (None, warning_key):
@@ -383,15 +392,17 @@ def _check_read(option: ApprovalOption, steps: int | None, warning_key: str, sho
         raise NotAwaiting(f"the model has {changed} since this request was sent; reread the request before you answer")
 
 
-def _check_repeated(record: IncidentRecord, plan: Digest, answer: str, reviewer: Reviewer | None = None) -> None:
-    """Check that an answer for a plan that is not open only repeats the answer that was given.
+def _check_repeated(
+    record: IncidentRecord, plan: Digest, answer: str, reviewer: Reviewer | None = None
+) -> ApprovalAnswer:
+    """Check that an answer for a plan that is not open only repeats the answer that was given, and return that one.
 
     Raises:
         NotAwaiting: It does not. The message says what became of the request.
     """
     incident, given = record.incident, _answer_to(record, plan)
     if given is not None and given.answer == answer:
-        return
+        return given
     if given is not None:
         raise NotAwaiting(
             f"the approval request for fix {plan[:12]} of incident {incident.id!r} is closed: "
@@ -399,8 +410,10 @@ def _check_repeated(record: IncidentRecord, plan: Digest, answer: str, reviewer:
         )
     if reviewer is not None and reviewer.shown_fix:
         raise NotAwaiting(_REPLACED)
-    if waiting := " or ".join(each.request.plan for each in list_shown_options(record)):
-        raise NotAwaiting(f"incident {incident.id!r} needs approval for fix {waiting}, not {plan}; reload the request")
+    if waiting := " or ".join(each.request.plan[:12] for each in list_shown_options(record)):
+        raise NotAwaiting(
+            f"incident {incident.id!r} needs approval for fix {waiting}, not {plan[:12]}; read the newest request"
+        )
     raise NotAwaiting(
         f"incident {incident.id!r} is not waiting for approval: it is {text.format_identifier(incident.status)}"
     )

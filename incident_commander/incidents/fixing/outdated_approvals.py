@@ -6,12 +6,14 @@ from incident_commander.core.oncall.slack_names import find_aliases
 from incident_commander.core.ports import Environment
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
+from incident_commander.core.story.approval import find_stop, find_unused_approval
 from incident_commander.core.texts.proposal_texts import NO_LONGER_REVERSIBLE, find_dry_run_notice
 from incident_commander.fixes.policy.known_limits import is_irreversible_here
 from incident_commander.oncall.routes.routing import Routing
 
 from ..model.blocked_fixes import explain_dry_run
 
+VOIDED = "No action was taken, because an earlier approval no longer counts."
 _CHANGES_OF_ROLES = ("revoked", "roles set", "invited")
 """The changes of an account that can take a role away. A new invitation replaces the roles."""
 
@@ -33,6 +35,14 @@ async def explain_outdated_approval(
     events = [event for event, each in answers if (each.by, each.answered_at, each.answer) == given]
     option = find_answered_option(record, events[-1]) if events else None
     return await _explain_greater_harm(option, plan, environment) if option else ""
+
+
+def describe_voided_approval(record: IncidentRecord) -> str:
+    """Return what people were told when the newest approval was voided, or an empty string if it was not."""
+    approval = find_unused_approval(record)
+    stop = find_stop(record, approval) if approval else None
+    reason = str(stop.payload["reason"]) if stop else ""
+    return reason if reason.startswith(VOIDED) else ""
 
 
 async def _has_access_changed(database: Database, routing: Routing, approval: ApprovalAnswer) -> bool:

@@ -7,7 +7,7 @@ from typing import Literal
 
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
-from incident_commander.core.base import Digest, IncidentId, JsonObject
+from incident_commander.core.base import Digest, IncidentId, JsonObject, UtcDatetime
 from incident_commander.core.event import Event
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.opinion import ModelOpinion
@@ -62,6 +62,7 @@ class Press(BaseModel):
         by: The user's name and Slack id. The id is included because names can be changed.
         reason: The text of the message's reason field, which may be empty.
         reply_to: The URL where Slack accepts the reply.
+        requested_at: The time of the approval request. None for other messages and for those of earlier versions.
     """
 
     incident_id: IncidentId
@@ -72,6 +73,7 @@ class Press(BaseModel):
     reason: str
     reply_to: str
     shown: str = ""
+    requested_at: UtcDatetime | None = None
 
 
 def build_approval_message(
@@ -276,6 +278,7 @@ def parse_button_press(payload: JsonValue) -> Press:
         reason=(typed.value if typed else None) or "",
         reply_to=sent.response_url,
         shown=about.shown,
+        requested_at=about.requested_at,
     )
 
 
@@ -283,6 +286,7 @@ class _About(BaseModel):
     incident_id: str = Field(pattern="^[A-Za-z0-9_.:-]{1,128}$")
     plan: str = Field(default="", pattern="^[0-9a-f]{64}$")
     shown: str = ""
+    requested_at: UtcDatetime | None = None
 
 
 class _User(BaseModel):
@@ -322,7 +326,14 @@ def _list_steps(asked: PendingApproval) -> str:
 
 
 def _buttons(asked: PendingApproval) -> list[JsonValue]:
-    value = json.dumps({"incident_id": asked.incident_id, "plan": asked.plan, "shown": asked.disagreement_key})
+    value = json.dumps(
+        {
+            "incident_id": asked.incident_id,
+            "plan": asked.plan,
+            "shown": asked.disagreement_key,
+            "requested_at": asked.requested_at.isoformat(),
+        }
+    )
 
     def button(pressed: Pressed, label: str, style: str = "") -> JsonObject:
         made: JsonObject = {"type": "button", "action_id": pressed, "value": value, "text": _plain(label)}

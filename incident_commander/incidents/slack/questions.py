@@ -9,7 +9,7 @@ from functools import partial
 
 from pydantic import BaseModel
 
-from incident_commander.core.base import Digest, IncidentId, JsonObject
+from incident_commander.core.base import Digest, IncidentId, JsonObject, UtcDatetime
 from incident_commander.core.oncall.message_text import MessageText
 from incident_commander.core.store import Database
 from incident_commander.core.store.keys import KeyFamily, ValueKey
@@ -38,6 +38,7 @@ log = logging.getLogger(__name__)
 
 class _PostedRequest(BaseModel):
     plan: Digest
+    requested_at: UtcDatetime | None = None  # Earlier versions did not store it.
 
 
 _POSTED = KeyFamily("slack/{}/{}{}", _PostedRequest)
@@ -134,7 +135,8 @@ class SlackAsking:
         for asked, request in options:
             key = _POSTED.of(asked.incident_id, asked.plan, asked.disagreement_key)
             async with self._database.read() as unit:
-                if key.name in self._rejected or await unit.values.has(key):
+                last = await unit.values.get(key)
+                if key.name in self._rejected or (last and last.requested_at in (None, asked.requested_at)):
                     continue
                 if await is_held_back(unit, asked.incident_id, now):
                     continue
@@ -163,6 +165,6 @@ class SlackAsking:
 
     async def _record(self, key: ValueKey[_PostedRequest], asked: PendingApproval, posted: Posted | None) -> None:
         async with self._database.write() as unit:
-            await unit.values.put(key, _PostedRequest(plan=asked.plan))
+            await unit.values.put(key, _PostedRequest(plan=asked.plan, requested_at=asked.requested_at))
             if posted is not None:
                 await link_thread(unit, posted, asked.incident_id)

@@ -14,6 +14,7 @@ from ..fixing.actions import Acted, run_plan_action
 from ..fixing.approvals import find_earlier_approval
 from ..fixing.by_hand import note_run_by_hand
 from ..fixing.new_alerts import NewAlertWatch
+from ..fixing.outdated_approvals import VOIDED
 from ..fixing.setbacks import has_only_cleared_alerts, report_fix_setback
 from ..fixing.undo import handle_failed_fix, keep_fix, read_last_run, undo_fix
 from ..fixing.verification import FixWatch, register_checks
@@ -47,7 +48,9 @@ class ActionStages(BaseStages):
             return await _refuse_to_start(context, refusal.reason)
         relied_on = None if has_started else await _find_needed_approval(context, plan, certificate)
         if relied_on and (reason := await self._explain_outdated(context, relied_on, plan)):
-            return await _refuse_to_start(context, f"No action was taken. {reason}")
+            if context.environment.traits.followed_up:  # the next investigation asks for approval again
+                await context.note("investigation.requested", "response", {"reason": reason})
+            return await _refuse_to_start(context, f"{VOIDED} {reason}")
         unprovable = await register_checks(context, plan)
         if unprovable:
             return await _refuse_to_start(context, f"No action was taken. {unprovable}")

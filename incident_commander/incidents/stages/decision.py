@@ -29,6 +29,7 @@ from ..fixing.authorisation import (
     is_waiting_for_metrics,
 )
 from ..fixing.other_fixes import explain_wait_for_other_fix
+from ..fixing.outdated_approvals import VOIDED, describe_voided_approval
 from ..fixing.setbacks import report_fix_setback
 from ..model.blocked_fixes import add_missing_settings, explain_blocked_cure, explain_dry_run, require_executor
 from ..people.orders import explain_order_refusal
@@ -196,6 +197,7 @@ class DecisionStages(BaseStages):
         expires_at = (now if approver else datetime.now(UTC)) + self.approval_wait
         joins = find_matching_proposal(context.record, plan)
         reason = text.join_sentences(
+            describe_voided_approval(context.record),
             decided.reason,
             await explain_dry_run(plan, context.environment),
             warn_of_notices(context.environment.policy.notices(now), context.incident, plan),
@@ -237,6 +239,7 @@ class DecisionStages(BaseStages):
             return await _open_round(context, "edited", reason, (wanted.digest, nothing))
         await context.flush()
         if reason := await self._explain_outdated(context, context.record.approval, plan):
+            await report_fix_setback(context, "not_started", f"{VOIDED} {reason}")  # The approver relies on the fix.
             return await _open_round(context, "stale", reason, None)
         age = now - certificate.issued_at
         if age >= MAX_VOTE_AGE_AT_APPROVAL:

@@ -244,7 +244,7 @@ async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
         closed = await services.operations.manual.close(press.incident_id, press.by, reason)
         return f"Closed by {press.by}: {closed.title}"
     denied = press.pressed == "deny"
-    await services.operations.approvals.answer(
+    earlier = await services.operations.approvals.answer(
         press.incident_id,
         press.plan,
         "denied" if denied else "approved",
@@ -254,8 +254,9 @@ async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
         shown=press.shown,
         responder=responder,
         may_answer_proposal=bool(app.approvers),
+        requested_at=press.requested_at,
     )
-    return f"{'Denied' if denied else 'Approved'} by {press.by}."
+    return f"{'Denied' if denied else 'Approved'} by {earlier.by if earlier else press.by}."
 
 
 async def _reply(app: SlackApp, press: Press, heard: PressResult) -> None:

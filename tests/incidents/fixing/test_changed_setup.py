@@ -14,6 +14,7 @@ from incident_commander.core.story import build_story
 from incident_commander.core.texts.proposal_texts import NO_LONGER_REVERSIBLE
 from incident_commander.fixes.policy.irreversible import PersonForIrreversible
 from incident_commander.incidents.fixing.approvals import CannotRunNow
+from incident_commander.incidents.fixing.outdated_approvals import VOIDED
 from incident_commander.incidents.recheck import _has_wasted_approval
 from tests.fixes.consensus.ballot_box import NOW
 from tests.fixes.sites import says
@@ -55,7 +56,7 @@ async def test_an_approved_fix_does_not_start_if_it_can_no_longer_be_undone(desk
     await desk.agents_hear()
     use_webhook(desk)
     record = await desk.world.run("execute")
-    assert (desk.world.hands.asked, record.status_reason) == ([], f"No action was taken. {NO_LONGER_REVERSIBLE}")
+    assert (desk.world.hands.asked, record.status_reason) == ([], f"{VOIDED} {NO_LONGER_REVERSIBLE}")
 
 
 async def approve_with_account(desk):

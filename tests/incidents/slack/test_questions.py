@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 from collections.abc import Iterator
+from datetime import timedelta
 from pathlib import Path
 
 import pytest
@@ -150,3 +151,13 @@ async def test_after_a_refusal_nothing_is_posted_again_at_once(tmp_path: Path, r
             for _ in range(3):
                 await ours.look()
     assert (len(server.requests), refusal.body in ours.trouble) == (attempts, True)
+
+
+async def test_a_new_request_for_the_same_fix_is_posted_too(tmp_path: Path, theirs: LoopbackSlack) -> None:
+    again = asked().updated({"requested_at": asked().requested_at + timedelta(minutes=5)})
+    async with opened(tmp_path) as database:
+        async with database.write() as unit:
+            await unit.incidents.add(incident())
+        for request in (asked(), again, again):
+            await asking(database, Questions(request), theirs).look()
+    assert len(theirs.messages) == 2

@@ -65,6 +65,7 @@ class MockedOperations(Operations):
             if isinstance(kind, type):
                 setattr(self._calls, name, Mock(spec=kind))
                 setattr(self, name, getattr(self._calls, name))
+        self.approvals.answer.return_value = None
         self.database = database or self.database
         if database is not None:
             self.assignees = Assignees(database, tuple, str)

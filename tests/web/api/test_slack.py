@@ -4,7 +4,7 @@ import json
 import time
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
-from unittest.mock import ANY, call
+from unittest.mock import ANY, Mock, call
 
 import httpx
 import pytest
@@ -26,7 +26,7 @@ from .served import api_over, assert_refused, client_of
 
 pytestmark = [pytest.mark.loopback, pytest.mark.usefixtures("long_computation")]
 
-ANYBODY = {"shown": "", "responder": ANY, "may_answer_proposal": False}
+ANYBODY = {"shown": "", "responder": ANY, "may_answer_proposal": False, "requested_at": asked().requested_at}
 """How an answer is passed on if IC_SLACK_APPROVERS is not set."""
 
 
@@ -192,3 +192,8 @@ async def test_a_reply_goes_to_slack_only(channel: Channel) -> None:
     answer = await channel.client.send(signed({"payload": json.dumps(payload)}))
     assert answer.json()["answered"] is True
     assert channel.slack.replies == []
+
+
+async def test_a_repeated_approval_is_not_credited_to_whoever_repeats_it(channel: Channel) -> None:
+    channel.operations.approvals.answer.return_value = Mock(by="Carl")
+    assert (await channel.press("approve"))["outcome"] == "Approved by Carl."
