@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.diagnosis.findings import Defect, DefectFix
-from incident_commander.core.fixes.plan import Action
+from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.fixes.restore_diffs import CUT_NOTE
 from incident_commander.core.kubernetes import Workload
 from incident_commander.core.kubernetes.revisions import parse_rollback_reference
@@ -50,6 +50,22 @@ def list_plan_warnings(
         next(_drift(defect_fix, action, telemetry, running), ""),
     )
     return tuple(filter(None, warnings))
+
+
+def may_overwrite_changes(action: Action) -> bool:
+    """Return whether an action can undo a later change unnoticed. A host's probe refuses a fix after such a change."""
+    kind = get_action_kind(action)
+    return not action.hosts and (kind.undoes_release or kind.reverts_setting)
+
+
+def find_new_overwrite(plan: Plan, telemetry: Observations, defect: Defect | None) -> str:
+    """Return the warning about a later change that a plan would now undo, unless the plan already has that warning."""
+    for step in plan.all_steps:
+        if step.action and may_overwrite_changes(step.action):
+            warning = _overwritten(step.cure, step.action, telemetry, defect)
+            if warning not in ("", *plan.warnings, *step.warnings):
+                return f"There was another change to {step.action.target} after this fix was proposed. {warning}"
+    return ""
 
 
 def list_rollout_warnings(workload: Workload) -> Iterator[str]:

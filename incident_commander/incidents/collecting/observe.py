@@ -86,7 +86,8 @@ async def collect_telemetry(
 ) -> tuple[Observations, Impact | None]:
     """Read all telemetry from `LOOKBACK` before `began_at` until `now`, or at most `MAX_WAVE_DURATION` after it.
 
-    Clusters, AWS resources and hosts are always read in their current state, regardless of `now`.
+    Clusters, AWS resources and hosts are always read in their current state, regardless of `now`. Deployments
+    are always read until `now`.
 
     Args:
         alerts: The incident's alerts. If an alert is firing at `now`, the signal that its rule monitors is read too.
@@ -135,6 +136,9 @@ async def _read_signals(
         read_or(gaps, environment.topology.topology, Topology()),
         read_or(gaps, partial(environment.impact.impact, recent), None),
     )
+    if window.end < now:  # A rollback would also undo the deployments since then.
+        since = await read_or(gaps, partial(environment.changes.changes, Window(start=window.end, end=now)), ())
+        changes = (*changes, *(change for change in since if change.kind == "deploy" and change.at > window.end))
     alerts, changes = apply_resource_names(alerts, topology), filter_changes_by_stage(alerts, changes)
     if all(alert.service != SELF_TEST_NAME for alert in alerts):  # The self-test breaks its function on purpose.
         metrics, logs, changes = _without_self_test(metrics), _without_self_test(logs), _without_self_test(changes)

@@ -8,6 +8,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
 from incident_commander.core.story.approval import find_stop, find_unused_approval
 from incident_commander.core.texts.proposal_texts import NO_LONGER_REVERSIBLE, find_dry_run_notice
+from incident_commander.diagnosis.changes.overwriting import is_overwrite_warning
 from incident_commander.fixes.policy.known_limits import is_irreversible_here
 from incident_commander.oncall.routes.routing import Routing
 
@@ -65,5 +66,9 @@ async def _has_access_changed(database: Database, routing: Routing, approval: Ap
 async def _explain_greater_harm(asked: ApprovalOption, plan: Plan, environment: Environment) -> str:
     if find_dry_run_notice(asked.request) and not await explain_dry_run(plan, environment):
         return "Only a dry run was approved, but the fix would now run."
+    if unseen := [
+        warning for warning in filter(is_overwrite_warning, plan.warnings) if warning not in asked.plan.warnings
+    ]:
+        return " ".join(unseen)  # An approval of a class of fixes also covers plans that were made after it.
     is_lasting = plan.undo is None or any(is_irreversible_here(environment.policy, step) for step in plan.actions)
     return NO_LONGER_REVERSIBLE if is_lasting and not asked.is_irreversible else ""

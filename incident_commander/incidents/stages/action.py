@@ -8,6 +8,7 @@ from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import ApprovalAnswer, Plan
 from incident_commander.core.fixes.verdict import FixVerdict, is_harm
 from incident_commander.core.story.approval import find_unused_approval
+from incident_commander.fixes.agents.plan_warnings import find_new_overwrite, may_overwrite_changes
 from incident_commander.fixes.policy.unverified import clear_unverified
 
 from ..fixing.actions import Acted, run_plan_action
@@ -47,7 +48,7 @@ class ActionStages(BaseStages):
             await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": refusal})
             return await _refuse_to_start(context, refusal.reason)
         relied_on = None if has_started else await _find_needed_approval(context, plan, certificate)
-        if relied_on and (reason := await self._explain_outdated(context, relied_on, plan)):
+        if relied_on and (reason := await self._explain_void(context, relied_on, plan)):
             if context.environment.traits.followed_up:  # the next investigation asks for approval again
                 await context.note("investigation.requested", "response", {"reason": reason})
             return await _refuse_to_start(context, f"{VOIDED} {reason}")
@@ -70,6 +71,15 @@ class ActionStages(BaseStages):
             await context.note("investigation.requested", "response", {"reason": "The action now needs approval."})
             return "stop"
         return await self._stop_incomplete_fix(context, acted)
+
+    async def _explain_void(self, context: StageContext, approval: ApprovalAnswer, plan: Plan) -> str:
+        """Return why an approval no longer counts, or an empty string. An undo of a change needs fresh telemetry."""
+        record, environment = context.record, context.environment
+        reason = await self._explain_outdated(context, approval, plan)
+        if reason or not context.incident.traits.followed_up or not any(map(may_overwrite_changes, plan.actions)):
+            return reason
+        case = await self.case_at(record, environment, await environment.clock.now())
+        return find_new_overwrite(plan, case.observations, record.diagnosis and record.diagnosis.defect)
 
     async def _stop_incomplete_fix(self, context: StageContext, acted: Acted) -> Next:
         """Report a step that was not applied. The steps before it are undone, unless it may have worked after all."""

@@ -14,6 +14,7 @@ from incident_commander.fixes.actions.touched_services import add_resource_share
 from incident_commander.fixes.agents import detection, diagnosis, prediction, resolution
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.defect_fixes import needs_same_fix
+from incident_commander.fixes.agents.plan_warnings import find_new_overwrite
 from incident_commander.fixes.agents.supported import select_supported_plans
 from incident_commander.fixes.completion import complete_plan
 from incident_commander.fixes.policy.former_targets import retarget_plan_to_listing
@@ -138,7 +139,7 @@ class AnalysisStages(BaseStages):
         return "go_on"
 
     async def other_cause(self, record: IncidentRecord, environment: Environment) -> str:
-        """Describe how the cause, or the file to restore, has changed. Return an empty string if neither has.
+        """Describe how the cause, or what the fix would undo, has changed. Return an empty string if neither has.
 
         This also refreshes the plots, which would otherwise not change while an approval is pending.
         """
@@ -149,6 +150,10 @@ class AnalysisStages(BaseStages):
         actions = record.chosen.actions if record.chosen else ()
         reasons = (get_action_kind(action).explain_outdated(action, case.observations) for action in actions)
         outdated = next(filter(None, reasons), "")
+        if record.chosen and not outdated:
+            outdated = find_new_overwrite(
+                record.chosen, case.observations, record.diagnosis and record.diagnosis.defect
+            )
         change = outdated or _change_of_cause(record.diagnosis.cause if record.diagnosis else None, cause)
         if not change:  # otherwise the check stays due, and starts the next investigation
             await note_check(self.database, record.incident.id, case.now)
