@@ -167,11 +167,14 @@ async def _read_signals(
 def _sources_in(seen: Observations) -> tuple[tuple[Signal, ServiceName, str], ...]:
     """Return the value for `Observations.sources`."""
     no_service = ServiceName("")
+    # A change that was sent to an endpoint has no source, and must not be attributed to that of other changes.
+    reported = (change.service for change in seen.changes if not change.source and seen.provenance.kind == "live")
     return (
         *_sources("metrics", seen.metrics),
         *_sources("logs", seen.logs),
         *_sources("traces", seen.traces),
         *_sources("changes", seen.changes),
+        *(("changes", service or no_service, "the reported changes") for service in dict.fromkeys(reported)),
         *((("topology", no_service, seen.topology.source),) if seen.topology.source else ()),
         *(("cluster", no_service, state.source) for state in seen.clusters if state.source),
         *(("account", no_service, state.source) for state in seen.accounts if state.source),

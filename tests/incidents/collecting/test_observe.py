@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from unittest.mock import AsyncMock
 
 import numpy as np
 
@@ -10,7 +11,7 @@ from incident_commander.core.base import ServiceName
 from incident_commander.core.fixes.self_test import SELF_TEST_NAME
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.provenance import Provenance
-from incident_commander.core.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
+from incident_commander.core.telemetry import Change, Gap, Incomplete, MetricSeries, Topology, Window
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.incidents.collecting.observe import collect_telemetry
 from incident_commander.telemetry.unconfigured import build_live_environment
@@ -76,3 +77,11 @@ async def test_a_cluster_is_read_at_the_same_time_as_the_metrics_and_its_failure
     environment = replace(build_live_environment(DenyAll()), metrics=Waiting(), clusters=(Waiting(),))
     seen, _ = await collect_telemetry(environment, NOON, NOON + timedelta(minutes=5))
     assert refused in seen.gaps
+
+
+async def test_a_reported_change_is_not_attributed_to_the_source_of_another_services_changes() -> None:
+    reported = Change(at=NOON, service=CART, kind="deploy", reference="1.1", summary="Deploy cart 1.1")
+    changes = AsyncMock()
+    changes.changes.return_value = (reported, reported.updated({"service": MAIL, "source": "the probe on web-1"}))
+    seen, _ = await collect_telemetry(replace(build_live_environment(DenyAll()), changes=changes), NOON, NOON)
+    assert seen.provenance_of("changes", CART).source == "the reported changes"
