@@ -38,6 +38,7 @@ def read_as(access, diagnosis):
             True,
         ),
         ("logs", "web", 'db logged 3 lines like "full" since 10:00 UTC.', None, False),
+        ("host", "web", 'web first logged "full" at 10:00 UTC.', 'web first logged "[hidden]" at 10:00 UTC.', True),
         ("logs", "web", 'my-web logged "full" at 10:00 UTC.', 'my-web logged "[hidden]" at 10:00 UTC.', False),
         ("host", "web", 'web stopped; its last error was "full".', 'web stopped; its last error was "[hidden]".', True),
         ("host", "web", 'db stopped; its last error was "full".', 'db stopped; its last error was "[hidden]".', False),

@@ -19,7 +19,7 @@ _START = re.compile(r"""(?<![^\s(])"|(?<=UTC: )It (?=(?:(?!\. ).){0,300}?(?:['"(
 _HARMLESS_LEAD = re.compile(r"(?:\balert|\baction|UTC:|\bfirst alert was [^\"]*:) $")
 """What precedes the name or the text of an alert, and the name of an action."""
 _SIMPLE_QUOTATION = re.compile(r'"[^"]*[^" ]"')
-_LOGGED = r"(?:, which)? (?:logged|logs|reported)(?: [\d,]+ (?:line|error)s? like)? "
+_LOGGED = r"(?:, which| first)? (?:logged|logs|reported)(?: [\d,]+ (?:line|error)s? like)? "
 _LOGGED_LEAD = re.compile(_LOGGED + "$")
 _NEXT_QUOTATION = re.compile(r' (?:logged|logs|reported|reports|like|was) "')
 _CLOSING_MARK = re.compile(r'"(?= (?:at|since) \d| [\d,]+ times| \([\d,]+ before| in\b| instead|[.,;)]|\s*$)')
