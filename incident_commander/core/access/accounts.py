@@ -19,6 +19,8 @@ from .token import hash_token
 
 PREFIXES = {"session": "ics_", "token": "icp_", "invitation": "ici_"}
 """The prefix of each kind of secret. It lets people and secret scanners recognise the secret."""
+PROXY_SUBJECT = "proxy"
+"""The subject of everybody whom a proxy signs in, because it reports only a name."""
 INVITATION_LIFE = timedelta(days=7)
 MAX_TOKEN_DAYS = 366
 MAX_CREDENTIALS_PER_KIND = 50
@@ -103,13 +105,13 @@ class Accounts:
         groups = tuple(sorted(self.group_roles.keys() & set(known.groups)))
         known = known.updated({"name": _line("name", known.name), "groups": groups})
         async with self.database.read() as unit:
-            stored = await unit.accounts.get(known.name)
+            stored = await _find_known(unit, known)
         if stored and stored.groups and not groups_known:
             raise Forbidden(f"the groups of {known.name} could not be confirmed")
         if (account := self._admitted(known, stored, verified)) == stored:
             return account
         async with self.database.write() as unit:
-            stored = await unit.accounts.get(known.name)
+            stored = await _find_known(unit, known)
             account = self._admitted(known, stored, verified)
             await (unit.accounts.put(account) if stored and stored.subject else self._replace(unit, account))
             await record_access_change(unit, account.name, account.name, "groups reported", ", ".join(groups))
@@ -140,18 +142,19 @@ class Accounts:
     async def revoke(self, name: str, by: str) -> Account:
         """Revoke a person's access and delete their sessions and tokens. Only a new invitation restores access."""
         async with self.database.write() as unit:
-            account = Account(name=(await _existing(unit, name)).name, revoked=True)
+            before = await _existing(unit, name)
+            account = Account(name=before.name, subject=before.subject, revoked=True)
             await self._replace(unit, account)
             await record_access_change(unit, by, account.name, "revoked")
         return account
 
     async def configure(self, unit: Unit, name: str, roles: Sequence[str], by: str, *, is_revoked: bool) -> None:
         """Create an account without a password, set its validated roles or revoke it, in the caller's transaction."""
+        stored = await unit.accounts.get(name)
         if is_revoked:
-            await self._replace(unit, Account(name=name, revoked=True))
+            await self._replace(unit, Account(name=name, subject=stored.subject if stored else "", revoked=True))
             await record_access_change(unit, by, name, "revoked")
             return
-        stored = await unit.accounts.get(name)
         account = (stored or Account(name=name)).updated({"roles": tuple(roles), "revoked": False})
         if account != stored:
             await unit.accounts.put(account)
@@ -257,6 +260,13 @@ async def _require_invited_account(unit: Unit, invitation: str) -> Account:
             "invitation", "this invitation has already been used, was withdrawn or has expired", "ask for a new one"
         )
     return await _existing(unit, found.name)
+
+
+async def _find_known(unit: Unit, known: Account) -> Account | None:
+    """Return the account with a person's name or, if that has changed at the provider, the one with their subject."""
+    if (named := await unit.accounts.get(known.name)) or known.subject == PROXY_SUBJECT:
+        return named
+    return next((account for account in await unit.accounts.all() if account.subject == known.subject), None)
 
 
 async def _existing(unit: Unit, name: str) -> Account:

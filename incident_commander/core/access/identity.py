@@ -14,6 +14,7 @@ from ..store.repositories.accounts import Account
 from .accounts import (
     MAX_CREDENTIALS_PER_KIND,
     PREFIXES,
+    PROXY_SUBJECT,
     UNCONFIRMED_ADMINS,
     Accounts,
     BadAccount,
@@ -194,7 +195,7 @@ class Identity:
         if not name or not settings.trusts_proxy(request.scope.get("peer", "")):
             return None
         groups = tuple(group.strip() for group in _header(request, settings.proxy_groups_header).split(","))
-        account = await self.accounts.admit(Account(name=name, subject="proxy", groups=groups), verified=True)
+        account = await self.accounts.admit(Account(name=name, subject=PROXY_SUBJECT, groups=groups), verified=True)
         return self._person(account, Digest(""))
 
     def _person(self, account: Account, proof: Digest) -> Operator:

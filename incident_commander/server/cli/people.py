@@ -62,6 +62,8 @@ def set_roles(name: Name, roles: Roles, by: By = "") -> None:
     """Replace a person's roles."""
     account = _run(lambda accounts: accounts.set_roles(name, ",".join(roles), resolve_person_name(by)))
     typer.echo(f"{account.name} is {', '.join(account.roles)}")
+    if kept := next(person.group_roles for person in _run(describe_accounts) if person.name == account.name):
+        _warn(f"{account.name} is also {', '.join(kept)} through their groups. Change that at your identity provider.")
     _warn(warn_of_limited_roles(read_installed_settings(), roles))
 
 

@@ -10,7 +10,8 @@ from typer.testing import CliRunner
 
 from incident_commander.core.access import accounts
 from incident_commander.core.access.attempts import CLIENT_BURST
-from incident_commander.core.access.rights import ROLES, BadRole, Rights, parse_roles
+from incident_commander.core.access.rights import ROLES, BadRole, Forbidden, Rights, parse_roles
+from incident_commander.core.store.repositories.accounts import Account
 from incident_commander.oncall.duty.subscriptions import load_subscription_keys
 from incident_commander.server.cli import build_command_line
 from tests.web.api.acting import TOKEN
@@ -175,3 +176,22 @@ def test_accepted_roles_survive_a_round_trip_and_a_scope_never_widens(written):
         return
     assert parse_roles(", ".join(roles), teams) == roles
     assert Rights.of(roles, teams).has("read") == any(role in ROLES for role in roles)
+
+
+async def test_another_address_at_the_provider_leads_to_the_same_account_and_its_revocation(team):
+    people = accounts.Accounts(team.commander.database, group_roles={"sre": ("approver",)})
+    known = Account(name="rex@example.com", subject="https://id.example 42", groups=("sre",))
+    renamed = known.updated({"name": "rex.new@example.com"})
+    await people.admit(known, verified=True)
+    assert (await people.admit(renamed, verified=True)).name == "rex@example.com"
+    await people.revoke("rex@example.com", "admin")
+    with pytest.raises(Forbidden, match="was revoked"):
+        await people.admit(renamed, verified=True)
+
+
+async def test_setting_roles_warns_of_those_that_groups_still_grant(team, tmp_path):
+    people = accounts.Accounts(team.commander.database, group_roles={"sre": ("approver",)})
+    await people.admit(Account(name="dee", subject="https://id.example 7", groups=("sre",)), verified=True)
+    run = (CliRunner().invoke, build_command_line(["people"]), "people roles dee viewer")
+    result = await asyncio.to_thread(*run, env={"IC_DATA_DIR": str(tmp_path), "IC_GROUP_ROLES": '{"sre": "approver"}'})
+    assert "dee is also approver through their groups" in result.output
