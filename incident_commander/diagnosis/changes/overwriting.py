@@ -39,11 +39,6 @@ def describe_overwritten_setting(resource: Resource, setting: str, undone: Chang
     return f"This overwrites a later change{attribution}, which set {setting} to {format_aws_setting_value(current)}."
 
 
-def is_overwrite_warning(warning: str) -> bool:
-    """Return whether a plan's warning says that a later change would be lost."""
-    return warning.startswith(("This also undoes the later ", "This overwrites a later change"))
-
-
 def _value_set(change: Change, setting: str) -> str | None:
     """Return the value that a change gave to a setting, or None if it failed or did not touch the setting."""
     if change.call is None or change.call.error:

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from incident_commander.core.aws.account import Resource
-from incident_commander.core.diagnosis.findings import Defect, DefectFix
+from incident_commander.core.diagnosis.findings import Defect, DefectFix, Diagnosis
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.fixes.restore_diffs import CUT_NOTE
 from incident_commander.core.kubernetes import Workload
@@ -53,16 +53,16 @@ def list_plan_warnings(
 
 
 def may_overwrite_changes(action: Action) -> bool:
-    """Return whether an action can undo a later change unnoticed. A host's probe refuses a fix after such a change."""
+    """Return whether an action undoes a release or a setting, and with it any later change of the same thing."""
     kind = get_action_kind(action)
-    return not action.hosts and (kind.undoes_release or kind.reverts_setting)
+    return kind.undoes_release or kind.reverts_setting
 
 
-def find_new_overwrite(plan: Plan, telemetry: Observations, defect: Defect | None) -> str:
+def find_new_overwrite(plan: Plan, telemetry: Observations, found: Diagnosis | None) -> str:
     """Return the warning about a later change that a plan would now undo, unless the plan already has that warning."""
     for step in plan.all_steps:
         if step.action and may_overwrite_changes(step.action):
-            warning = _overwritten(step.cure, step.action, telemetry, defect)
+            warning = _overwritten(step.cure, step.action, telemetry, found.defect if found else None)
             if warning not in ("", *plan.warnings, *step.warnings):
                 return f"There was another change to {step.action.target} after this fix was proposed. {warning}"
     return ""

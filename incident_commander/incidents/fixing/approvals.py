@@ -1,7 +1,7 @@
 """Handles approvals: pending requests, people's answers, and the plans that an answer covers or changes."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -217,7 +217,7 @@ class Approvals:
         if option is None:
             return _check_repeated(record, plan, answer, reviewer)
         _check_answerable(record, option, by, now, may_answer_proposal=may_answer_proposal)
-        _check_role(option.plan, scope, responder.approves_for if responder else None)
+        _check_role(option.plan, scope, responder)
         despite = compute_warning_key(record, option)
         if answer == "approved":
             _check_read(option, steps, despite, shown, requested_at)
@@ -363,10 +363,10 @@ def _check_answerable(
         )
 
 
-def _check_role(plan: Plan, scope: str, approves_for: Collection[str] | None) -> None:
-    if approves_for is None:
+def _check_role(plan: Plan, scope: str, responder: Responder | None) -> None:
+    if responder is None or responder.approves_for is None:
         return
-    if missing := [target for target in plan.listed_targets if target.lower() not in approves_for]:
+    if missing := [target for target in plan.listed_targets if target.lower() not in responder.approves_for]:
         raise NotPermitted(f"your account needs the approver role for {text.join_with_and(missing)}")
     if scope == "class":
         raise NotPermitted("your account needs the approver role for all services to approve later fixes too")

@@ -6,9 +6,8 @@ from incident_commander.core.oncall.slack_names import find_aliases
 from incident_commander.core.ports import Environment
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database
-from incident_commander.core.story.approval import find_stop, find_unused_approval
 from incident_commander.core.texts.proposal_texts import NO_LONGER_REVERSIBLE, find_dry_run_notice
-from incident_commander.diagnosis.changes.overwriting import is_overwrite_warning
+from incident_commander.fixes.agents.plan_warnings import may_overwrite_changes
 from incident_commander.fixes.policy.known_limits import is_irreversible_here
 from incident_commander.oncall.routes.routing import Routing
 
@@ -38,14 +37,6 @@ async def explain_outdated_approval(
     return await _explain_greater_harm(option, plan, environment) if option else ""
 
 
-def describe_voided_approval(record: IncidentRecord) -> str:
-    """Return what people were told when the newest approval was voided, or an empty string if it was not."""
-    approval = find_unused_approval(record)
-    stop = find_stop(record, approval) if approval else None
-    reason = str(stop.payload["reason"]) if stop else ""
-    return reason if reason.startswith(VOIDED) else ""
-
-
 async def _has_access_changed(database: Database, routing: Routing, approval: ApprovalAnswer) -> bool:
     """Return whether the approver's roles were replaced or revoked after the approval.
 
@@ -66,9 +57,8 @@ async def _has_access_changed(database: Database, routing: Routing, approval: Ap
 async def _explain_greater_harm(asked: ApprovalOption, plan: Plan, environment: Environment) -> str:
     if find_dry_run_notice(asked.request) and not await explain_dry_run(plan, environment):
         return "Only a dry run was approved, but the fix would now run."
-    if unseen := [
-        warning for warning in filter(is_overwrite_warning, plan.warnings) if warning not in asked.plan.warnings
-    ]:
-        return " ".join(unseen)  # An approval of a class of fixes also covers plans that were made after it.
+    unseen = " ".join(warning for warning in plan.warnings if warning not in asked.plan.warnings)
+    if unseen and any(map(may_overwrite_changes, plan.actions)):
+        return unseen  # An approval of a class of fixes also covers plans that were made after it.
     is_lasting = plan.undo is None or any(is_irreversible_here(environment.policy, step) for step in plan.actions)
     return NO_LONGER_REVERSIBLE if is_lasting and not asked.is_irreversible else ""

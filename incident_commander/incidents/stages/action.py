@@ -47,8 +47,7 @@ class ActionStages(BaseStages):
         if not has_started and (refusal := refuse_without_executor(plan, context.environment)):
             await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": refusal})
             return await _refuse_to_start(context, refusal.reason)
-        relied_on = None if has_started else await _find_needed_approval(context, plan, certificate)
-        if relied_on and (reason := await self._explain_void(context, relied_on, plan)):
+        if not has_started and (reason := await self._explain_void(context, plan, certificate)):
             if context.environment.traits.followed_up:  # the next investigation asks for approval again
                 await context.note("investigation.requested", "response", {"reason": reason})
             return await _refuse_to_start(context, f"{VOIDED} {reason}")
@@ -72,14 +71,16 @@ class ActionStages(BaseStages):
             return "stop"
         return await self._stop_incomplete_fix(context, acted)
 
-    async def _explain_void(self, context: StageContext, approval: ApprovalAnswer, plan: Plan) -> str:
-        """Return why an approval no longer counts, or an empty string. An undo of a change needs fresh telemetry."""
+    async def _explain_void(self, context: StageContext, plan: Plan, proof: Certificate | Order) -> str:
+        """Return why a plan's approval no longer counts, or an empty string if it does or none is needed."""
         record, environment = context.record, context.environment
+        if (approval := await _find_needed_approval(context, plan, proof)) is None:
+            return ""
         reason = await self._explain_outdated(context, approval, plan)
         if reason or not context.incident.traits.followed_up or not any(map(may_overwrite_changes, plan.actions)):
             return reason
         case = await self.case_at(record, environment, await environment.clock.now())
-        return find_new_overwrite(plan, case.observations, record.diagnosis and record.diagnosis.defect)
+        return find_new_overwrite(plan, case.observations, record.diagnosis)
 
     async def _stop_incomplete_fix(self, context: StageContext, acted: Acted) -> Next:
         """Report a step that was not applied. The steps before it are undone, unless it may have worked after all."""

@@ -151,9 +151,7 @@ class AnalysisStages(BaseStages):
         reasons = (get_action_kind(action).explain_outdated(action, case.observations) for action in actions)
         outdated = next(filter(None, reasons), "")
         if record.chosen and not outdated:
-            outdated = find_new_overwrite(
-                record.chosen, case.observations, record.diagnosis and record.diagnosis.defect
-            )
+            outdated = find_new_overwrite(record.chosen, case.observations, record.diagnosis)
         change = outdated or _change_of_cause(record.diagnosis.cause if record.diagnosis else None, cause)
         if not change:  # otherwise the check stays due, and starts the next investigation
             await note_check(self.database, record.incident.id, case.now)

@@ -8,6 +8,7 @@ from incident_commander.core.fixes.approval_options import find_matching_proposa
 from incident_commander.core.fixes.ballot import Round, Tally
 from incident_commander.core.fixes.manual import Order
 from incident_commander.core.fixes.plan import ApprovalAnswer, ApprovalRequest, Authorisation, Plan
+from incident_commander.core.story.approval import find_unused_approval
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.proposal_texts import warn_of_notices
 from incident_commander.fixes.consensus.deliberation import BALLOT_LIFE, decide_step_after_round, open_poll
@@ -29,7 +30,7 @@ from ..fixing.authorisation import (
     is_waiting_for_metrics,
 )
 from ..fixing.other_fixes import explain_wait_for_other_fix
-from ..fixing.outdated_approvals import VOIDED, describe_voided_approval
+from ..fixing.outdated_approvals import VOIDED
 from ..fixing.setbacks import report_fix_setback
 from ..model.blocked_fixes import add_missing_settings, explain_blocked_cure, explain_dry_run, require_executor
 from ..people.orders import explain_order_refusal
@@ -195,9 +196,10 @@ class DecisionStages(BaseStages):
     async def _request_approval(self, context: StageContext, plan: Plan, decided: Authorisation, now: datetime) -> Next:
         approver = context.environment.approver
         expires_at = (now if approver else datetime.now(UTC)) + self.approval_wait
+        opened = context.record.rounds[-1]
         joins = find_matching_proposal(context.record, plan)
         reason = text.join_sentences(
-            describe_voided_approval(context.record),
+            f"{VOIDED} {opened.reason}" if opened.why == "stale" and find_unused_approval(context.record) else "",
             decided.reason,
             await explain_dry_run(plan, context.environment),
             warn_of_notices(context.environment.policy.notices(now), context.incident, plan),
