@@ -157,3 +157,13 @@ async def test_a_service_that_only_fails_at_the_same_time_is_not_listed_as_affec
     found = examine(await read_case(seen)).diagnosis
     assert found.cause.service == "billing"
     assert "cart" not in found.affected
+
+
+async def test_a_cause_that_two_incidents_have_found_stays_in_both(scripted, read_case):
+    cause = Hypothesis(rank=1, service="cart", fault="bad_deploy", probability=0.9)
+    async with scripted.database.write() as unit:
+        await unit.incidents.add(other_incident(services=("web",)))
+        for incident_id, has_path in ((INCIDENT, False), ("inc-other", True)):
+            found = Diagnosis(verdict="likely", hypotheses=(cause,), has_path=has_path)
+            await record_manual_change(unit, incident_id, "diagnosis.made", "diagnosis", found.model_dump(mode="json"))
+    assert (await read_case(two_outages())).observations.left_out == (("web", "inc-other"),)

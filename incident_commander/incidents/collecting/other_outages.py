@@ -28,7 +28,7 @@ _MAX_DIAGNOSES = 200
 async def remove_other_outages(database: Database, analysts: Workers, record: IncidentRecord, case: Case) -> Case:
     """Return the case without the unrelated services that another incident is about. A hint can keep a service in."""
     async with database.read() as unit:
-        owners = await _find_services_of_other_incidents(unit, case)
+        owners = await _find_services_of_other_incidents(unit, case, record.diagnosis)
     ours = {*case.incident.services, *(hint.subject for hint in record.hints if hint.kind == "look_at")}
     if owners.keys() <= ours:
         return case
@@ -41,8 +41,14 @@ async def remove_other_outages(database: Database, analysts: Workers, record: In
     return replace(case, observations=_remove_services(case.observations, unrelated)) if unrelated else case
 
 
-async def _find_services_of_other_incidents(unit: Unit, case: Case) -> dict[ServiceName, IncidentId]:
-    """Return the alerting services and the causes of the incidents that were open during this problem."""
+async def _find_services_of_other_incidents(
+    unit: Unit, case: Case, own: Diagnosis | None
+) -> dict[ServiceName, IncidentId]:
+    """Return the alerting services and the causes of the incidents that were open during this problem.
+
+    A cause that this incident has found too is not theirs alone, because one fault can open several incidents.
+    """
+    own_cause = own.cause.service if own and own.cause else None
     began = min(find_wave_start(case.incident, case.alerts), case.now) - MAX_TIME_BEFORE_ALERT
     others = [
         other
@@ -53,7 +59,7 @@ async def _find_services_of_other_incidents(unit: Unit, case: Case) -> dict[Serv
     owners = {service: other.id for other in reversed(others) for service in other.services}
     for made in await unit.ledger.newest_of_each([other.id for other in others[:_MAX_DIAGNOSES]], "diagnosis.made"):
         diagnosis = Diagnosis.model_validate(made.payload)
-        if diagnosis.cause is not None and diagnosis.has_path:
+        if diagnosis.cause is not None and diagnosis.has_path and diagnosis.cause.service != own_cause:
             owners.setdefault(diagnosis.cause.service, made.incident_id)
     return owners
 
