@@ -227,6 +227,44 @@ async def test_an_overwritten_tag_is_pinned_to_the_image_that_ran(service, execu
     assert service.digest == digest
 
 
+def record_deployment(service, seconds_late):
+    """Return CloudTrail's record of the newest deployment, whose time is not exactly that of the deployment."""
+    at = BEGAN + timedelta(hours=len(service.deployments) - 1, seconds=seconds_late)
+    call = ApiCall(name="UpdateService")
+    return Change(at=at, service=SERVICE, kind="deploy", reference="event-1", summary="", call=call)
+
+
+@pytest.mark.parametrize("seconds_late", [-1, 1])
+@pytest.mark.parametrize("is_restarted", [False, True])
+async def test_a_fault_that_is_deployed_again_is_rolled_back_to_the_copy(
+    service, executor_for, is_restarted, seconds_late
+):
+    good, digest = service.release("1.0")
+    service.release("1.1")
+    service.ecs.deregister_task_definition(taskDefinition=good)
+    executor = executor_for(list_service(**COPIES))
+    assert (await executor.execute((await plan_fix(executor, service.reference)).action, KEY)).applied
+    copy = service.definition
+    service.deploy(service.register("1.1"))
+    change = record_deployment(service, seconds_late)
+    if is_restarted:
+        service.deploy(service.definition)
+    plan = await plan_fix(executor, change.reference, (change,))
+    assert plan.action.earlier_release.id == copy, plan.action.obstacle
+    assert (await executor.execute(plan.action, "inc-1/2/0123456789abcdef")).applied
+    assert (service.definition, service.digest) == (copy, digest)
+
+
+async def test_a_deployment_that_is_listed_under_two_numbers_is_not_its_own_earlier_release(service, executor_for):
+    good, _ = service.release("1.0")
+    service.release("1.1")
+    described = service.describe()
+    described["deployments"][0]["id"] = "ecs-svc/another-number"
+    service.describe = lambda: described
+    plan = await plan_fix(executor_for(list_service()), "event-1", (record_deployment(service, 1),))
+    assert plan.action.earlier_release.id == good, plan.action.obstacle
+
+
 async def test_a_sidecar_whose_tag_has_moved_does_not_require_a_copy(service, executor_for):
     service.push("stable")
     good, _ = service.release("1.0", sidecar="stable")
@@ -397,6 +435,22 @@ async def test_an_alias_returns_to_the_version_that_it_had(world, function, exec
     assert plan.warnings == ("The alias live moves from version 4 to version 2.",)
     assert ((await executor.execute(plan.action, KEY)).applied, function.look()) == (True, "2")
     assert ((await executor.execute(plan.undo, KEY + UNDO)).applied, function.look()) == (True, "4")
+
+
+async def test_a_fault_that_is_published_again_is_rolled_back_to_the_version_of_the_first_fix(
+    world, function, executor_for
+):
+    executor, client = executor_for(function.resources), world.client("lambda")
+    (first,), (resource,) = record_alias(world, "reading")
+    assert (await executor.execute((await plan_fix(executor, "event-1", (first,), (resource,))).action, KEY)).applied
+    client.update_alias(FunctionName=world.name, Name="live", FunctionVersion="3")
+    (edit,), at = first.call.edits, BEGAN + timedelta(minutes=10)
+    second = first.updated({"at": at, "reference": "event-2", "call": first.call.updated({"edits": ()})})
+    fixed = edit.updated({"before": "4", "after": "2", "seen_at": at - timedelta(minutes=5)})
+    broken = edit.updated({"before": "2", "after": "3", "seen_at": at + timedelta(minutes=1)})
+    resource = resource.updated({"settings": {edit.setting: "3"}, "earlier": (*resource.earlier, fixed, broken)})
+    plan = await plan_fix(executor, "event-2", (first, second), (resource,))
+    assert plan.warnings == ("The alias live moves from version 3 to version 2.",)
 
 
 async def test_a_version_is_never_guessed_or_replaced_by_another(world, function, executor_for):

@@ -130,18 +130,31 @@ def choose_earlier_release(
     Without records, only another task definition counts as different, because no image can be pinned then.
     """
     served = [release for release in releases.values() if release.has_served and release is not present]
-    undone = records and (releases.get(records.reference.removeprefix("ecs-svc/")) or records.change)
-    if not undone:
+    undone_at = _find_release_time(releases, records) if records else None
+    if undone_at is None:
         earlier = [
             old
             for old in served
             if old.definition != present.definition or (records and old.list_other_images(present))
         ]
-    elif undone.at - present.at > _MAX_REPORTING_DELAY:  # ECS has rolled back, or the change deployed nothing.
+    elif undone_at - present.at > _MAX_REPORTING_DELAY:  # ECS has rolled back, or the change deployed nothing.
         earlier = [present]
     else:
-        earlier = [release for release in served if release.at < undone.at]
+        earlier = [release for release in served if release.at < undone_at]
     return max(earlier, key=lambda release: release.at, default=None)
+
+
+def _find_release_time(releases: Mapping[str, EcsRelease], records: ReleaseRecords) -> datetime | None:
+    """Return when ECS created the deployment to undo, or None if that is unknown.
+
+    A change can be dated slightly after its own deployment, which would then pass for the release before it.
+    """
+    if named := releases.get(records.reference.removeprefix("ecs-svc/")):
+        return named.at
+    if (change := records.change) is None:
+        return None
+    times = (release.at for release in releases.values() if abs(release.at - change.at) <= _MAX_REPORTING_DELAY)
+    return min(times, key=lambda at: abs(at - change.at), default=change.at)
 
 
 def _map_digests(containers: Iterable[_Container]) -> dict[str, str]:
