@@ -31,6 +31,8 @@ class LastingChange(Value):
         repository: The repository that the owner reads, if the owner says so.
         location: Where the resource is in the code, such as a folder, a chart or a logical ID. Empty if it is unknown.
         check: A read-only command that prints the present values.
+        release_advice: How to restore a release whose number the owner computes. If it is set, `values` describes
+            the content of the releases, and `check` prints which release is running.
         evidence: A sentence that says what `standing` rests on. Empty while nothing has happened since the fix.
         needs_person: Whether the owner's evidence cannot be read, so that a person must confirm that the code has it.
     """
@@ -41,6 +43,7 @@ class LastingChange(Value):
     repository: str = ""
     location: str = ""
     check: str = ""
+    release_advice: tuple[str, ...] = ()
     standing: Standing = "live_only"
     evidence: str = ""
     needs_person: bool = False

@@ -89,8 +89,10 @@ def _describe_change(change: LastingChange, code: str) -> Iterator[str]:
         yield f"- {omitted} more, which are not listed. Compare the code with the running resource."
     if any(HIDDEN in value.after for value in change.values):
         yield f"A value that is shown as {HIDDEN} may be a secret. Take it from the code as it was before the fault."
+    yield from map(_clean, change.release_advice)
     yield f"Next deployment: {describe_owner_terms(owner)}"
-    command = f" To read them, run: {_clean(change.check)}" if change.check else ""
+    purpose = "The release can have a new number. To see which one is live" if change.release_advice else "To read them"
+    command = f" {purpose}, run: {_clean(change.check)}" if change.check else ""
     yield f"How to check: After you deploy, the resource must still have the fixed values.{command}"
 
 

@@ -14,15 +14,16 @@ from cfnlint.schema import PROVIDER_SCHEMA_MANAGER
 from incident_commander.core.aws.account import AccountSnapshot, ApiCall, ManagedBy, Resource
 from incident_commander.core.telemetry import Change, Observations, Window
 from incident_commander.fixes.settings import load_setting_groups
+from incident_commander.incidents.lasting.brief import write_brief
 from incident_commander.platforms.aws.actions import UNDO, lasting
 from incident_commander.platforms.aws.actions.stack_templates import STACK_TYPES
 
-from .cases import ACCOUNT, CASES, CATALOGUE, SERVICE, concurrency, parameter
+from .cases import ACCOUNT, CASES, CATALOGUE, SERVICE, alias, concurrency, parameter
 from .client import REGION
 from .cloud import NOON, arn
 from .protocol import service_model
 from .setting_cases import SETTING_CASES, listing
-from .test_rollbacks import Service, list_service, plan_fix
+from .test_rollbacks import COPIES, Service, list_service, plan_fix
 
 pytestmark = pytest.mark.loopback
 KEY = "inc-1/1/0123456789abcdef"
@@ -38,6 +39,10 @@ LASTING = {
     ("waf_rule", "rate_limit"), ("waf_rule", "block_sources"), ("ssm_parameter", "raise_pool"),
     ("ssm_parameter", "rollback"), ("event_rule", "pause"),
 }  # fmt: skip
+RELEASE_SETTINGS = {
+    "ecs_service": ["taskDefinition"],
+    "lambda_alias": ["live.FunctionVersion", "live.AdditionalVersionWeights"],
+}
 
 
 def describe_resource(resources, owner, identifier=""):
@@ -106,7 +111,8 @@ async def test_only_an_action_that_leaves_a_setting_is_followed(case, world, exe
         return
     assert (change.owner, change.standing, change.needs_person) == (TERRAFORM, "live_only", True)
     assert all(value.before != value.after for value in change.values)
-    settings = [value.setting for value in change.values]
+    # The values of a release are not the settings that are looked up in a template.
+    settings = RELEASE_SETTINGS[case.type] if change.release_advice else [value.setting for value in change.values]
     assert any(all(map(known.find_path, settings)) for known in STACK_TYPES.values())
     require_read_command(change.check)
     if case.reversible:
@@ -199,6 +205,54 @@ async def test_a_task_definition_is_recognised_by_its_content(world, executor_fo
         service.deploy(service.register(tag))
         assert await read(service.definition) == standing
     assert await read(service.release("3")[0]) == "replaced"
+
+
+async def roll_back_copy(service, executor_for, good):
+    """Roll back to a definition that Terraform has deregistered, and return the executor."""
+    service.ecs.deregister_task_definition(taskDefinition=good)
+    executor, service_arn = executor_for(list_service(**COPIES)), arn("ecs", "service/prod/checkout")
+    resource = Resource(kind="ecs_service", id=service_arn, name="checkout", managed_by=TERRAFORM)
+    plan = await plan_fix(executor, service.reference, resources=(resource,))
+    assert (await executor.execute(plan.action, KEY)).applied
+    return executor
+
+
+async def test_the_brief_of_an_ecs_rollback_has_what_differs_between_the_definitions(world, executor_for):
+    service = Service(world)
+    good, digest = service.release("1.0")
+    service.release("1.1", PASSWORD="hunter2hunter2")
+    executor = await roll_back_copy(service, executor_for, good)
+    change = await executor.read_lasting_change(KEY)
+    revisions = f"as in task definition {world.name}:2", f"as in task definition {world.name}:1"
+    assert [(value.setting, value.before, value.after) for value in change.values] == [
+        ("image of container app", f"{service.repository}:1.1", f"{service.repository}:1.0"),
+        ("container and task settings", *revisions),
+    ]
+    brief = write_brief(SERVICE, [change], "", None)
+    assert ("Do not pin the service" in brief, digest in brief, "hunter2" in brief) == (True, True, False)
+    assert "The release can have a new number." in brief
+
+    world.front.trouble("ecs:DescribeTaskDefinition", "deny", times=99)
+    (value,) = (await executor.read_lasting_change(KEY)).values
+    assert (value.setting, value.before, value.after) == ("images and settings", *revisions)
+
+
+async def test_the_brief_has_the_digests_of_an_overwritten_tag(world, executor_for):
+    service = Service(world)
+    good, digest = service.release("latest")
+    service.release("latest")
+    executor = await roll_back_copy(service, executor_for, good)
+    (value,) = (await executor.read_lasting_change(KEY)).values
+    assert (value.before, value.after) == (f"{service.repository}:latest", f"{service.repository}@{digest}")
+
+
+async def test_the_brief_of_an_alias_asks_for_the_earlier_code_and_not_for_a_pinned_version(world, executor_for):
+    resources = alias(world).resources
+    action = CATALOGUE.action("rollback", SERVICE, {"reference": "2"})
+    change = await fix(executor_for(resources), action, describe_resource(resources, TERRAFORM))
+    (value,) = change.values
+    assert (value.setting, value.before, value.after) == ("code and settings", "as in version 2", "as in version 1")
+    assert "Do not pin the alias live" in write_brief(SERVICE, [change], "", None)
 
 
 def test_every_setting_has_a_command_that_reads_it():

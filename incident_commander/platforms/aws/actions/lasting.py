@@ -89,6 +89,7 @@ async def read_standing(
         for name in paths
     )
     change = owned.updated({"values": values, "check": _build_check(operation, written, names)})
+    change = await operation.describe_in_code(change, execution.start, execution.goal)
     if now and owned.owner.tool == "CloudFormation" and owned.owner.through:
         change = await templates.examine(change, account, names, live, execution.begun_at)
     if (standing := compare_with_fix(before, after, present)) == "live_only":

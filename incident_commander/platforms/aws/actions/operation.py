@@ -19,6 +19,7 @@ from incident_commander.core.aws.arn import get_arn_name, parse_arn
 from incident_commander.core.aws.sdk import Aws, NotFound
 from incident_commander.core.base import JsonObject, ServiceName, Value
 from incident_commander.core.diagnosis.findings import DefectFix
+from incident_commander.core.fixes.lasting import LastingChange
 from incident_commander.core.fixes.plan import Action, ActionName
 from incident_commander.fixes.catalogue import Means
 from incident_commander.fixes.journal import Impossible as Impossible
@@ -339,6 +340,13 @@ class AwsOperation(ABC, Generic[R, S, G]):
 
     async def sent(self, now: JsonObject, goal: JsonObject, token: str) -> str:
         return await self.send(self._state(now), self._goal(goal), token)
+
+    async def describe_in_code(self, change: LastingChange, start: JsonObject, goal: JsonObject) -> LastingChange:
+        """Return what the team's code must change to make the operation permanent. Raises AwsError.
+
+        By default, that is the changed settings. Override this if tools compute them, as they do a release's number.
+        """
+        return change
 
     async def _read_list(
         self, item: type[T], key: str, call: str, parameters: Mapping[str, object], *, all_pages: bool = False

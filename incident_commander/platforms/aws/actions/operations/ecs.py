@@ -9,7 +9,8 @@ from pydantic import AliasPath, Field
 
 from incident_commander.core.aws.arn import get_last_arn_part
 from incident_commander.core.aws.sdk import Camel, Denied, Rejected
-from incident_commander.core.base import Value
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.fixes.lasting import ChangedValue, LastingChange
 from incident_commander.core.fixes.plan import Action, EarlierRelease
 from incident_commander.fixes.journal import Headway, refuse_forward
 
@@ -278,6 +279,22 @@ class PreviousDefinition(_OfService[EcsTaskDefinition], ReleaseRollback[EcsServi
         seen = f"{now.task_definition} is deployed"
         return Progress(state="untouched" if now.task_definition == start.task_definition else "drifted", detail=seen)
 
+    async def describe_in_code(self, change: LastingChange, start: JsonObject, goal: JsonObject) -> LastingChange:
+        deployed = EcsTaskDefinition.model_validate(goal)
+        arns = str(start["task_definition"]), deployed.arn
+        values: tuple[ChangedValue, ...] = ()
+        with suppress(Impossible):  # One of the definitions has been deleted since.
+            faulty, good = [await read_definition(self.reader, arn) for arn in arns]
+            values = tuple(_compare_definitions(faulty, good, deployed.images)) if faulty and good else ()
+        advice = (
+            "Make the change in the code that defines the task definition. Do not pin the service to a revision, "
+            "because ECS refuses to deploy one that has been deregistered.",
+            *(f"The fix runs the container {name} with the image {image}." for name, image in deployed.images.items()),
+        )
+        return change.updated(
+            {"values": values or (_refer_to_definitions("images and settings", *arns),), "release_advice": advice}
+        )
+
     async def _choose_release(
         self, service: "_Service", records: ReleaseRecords | None
     ) -> tuple[EcsRelease, EcsRelease]:
@@ -334,6 +351,24 @@ def _describe_release(release: EarlierRelease, definition: TaskDefinition) -> It
         yield f"The {release.name} {reason}, so a copy of it is registered and deployed."
     if release.is_copy and not release.images.items() <= definition.images.items():
         yield "The copy pins its images by digest, so your next release must deploy a new task definition."
+
+
+def _compare_definitions(
+    faulty: TaskDefinition, good: TaskDefinition, pinned: dict[str, str]
+) -> Iterator[ChangedValue]:
+    """Yield what differs between two definitions. Only images are quoted, because other settings can be secrets."""
+    # If the definitions are equal, a tag was overwritten, and only the digest identifies the earlier image.
+    images = good.images | (pinned if faulty.compute_checksum({}) == good.compute_checksum({}) else {})
+    for name, image in images.items():
+        if image != faulty.images.get(name):
+            yield ChangedValue(setting=f"image of container {name}", before=faulty.images.get(name, ""), after=image)
+    if faulty.compute_checksum(good.images) != good.compute_checksum({}):
+        yield _refer_to_definitions("container and task settings", faulty.arn, good.arn)
+
+
+def _refer_to_definitions(setting: str, faulty_arn: str, good_arn: str) -> ChangedValue:
+    before, after = (f"as in task definition {get_last_arn_part(arn)}" for arn in (faulty_arn, good_arn))
+    return ChangedValue(setting=setting, before=before, after=after)
 
 
 def _failure(start: EcsState, now: EcsState) -> Progress | None:

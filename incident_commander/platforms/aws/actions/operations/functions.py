@@ -8,7 +8,8 @@ from pydantic import AliasPath, Field
 
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.aws.sdk import Pascal
-from incident_commander.core.base import Value
+from incident_commander.core.base import JsonObject, Value
+from incident_commander.core.fixes.lasting import ChangedValue, LastingChange
 from incident_commander.core.fixes.plan import Action, EarlierRelease
 from incident_commander.core.telemetry import Change
 from incident_commander.fixes.journal import get_numeric_argument, refuse_forward
@@ -135,6 +136,19 @@ class AliasBack(ReleaseRollback[LambdaAlias, AliasState, AliasTarget]):
         return Progress.of(
             (start.version, start.weights), (goal.version, goal.weights), (now.version, now.weights), seen
         )
+
+    async def describe_in_code(self, change: LastingChange, start: JsonObject, goal: JsonObject) -> LastingChange:
+        alias, good = AliasState.model_validate(start), goal["version"]
+        faulty = " or ".join(version for version in (alias.version, *alias.weights) if version != good)
+        value = ChangedValue(
+            setting="code and settings", before=f"as in version {faulty}", after=f"as in version {good}"
+        )
+        advice = (
+            f"Revert the function's source code and settings to those of version {good}. Do not pin the alias "
+            f"{self.resource.name} to that version, or later releases never go live. If your code already states "
+            f"the alias's version or weights as numbers, send all calls to version {good} there instead."
+        )
+        return change.updated({"values": (value,), "release_advice": (advice,)})
 
     async def _read_alias(self) -> AliasState:
         named = {"FunctionName": self.resource.function, "Name": self.resource.name}
