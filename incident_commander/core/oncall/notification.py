@@ -28,7 +28,8 @@ NAMED_PREFIX = "named "
 Note = Literal["named note: paged alerts", "named note: paged channels", "named note: escalating alerts"]
 """The key of a note about a whole incident.
 
-- `paged alerts` has the name of each urgent alert that has paged since the last announced end, by its fingerprint.
+- `paged alerts` has the name of each urgent alert that has paged, by its fingerprint. After an announced end, it keeps
+  only those that are still firing.
 - `paged channels` has the checksum of each person's channel that is being paged, by the channel's name.
 - `escalating alerts` has the route's key for each alert that is escalating without an answer, by its fingerprint.
 

@@ -146,9 +146,8 @@ async def prepare_dispatch(
             )
     notifications = [_with_seen(notification, history) for notification in notifications]
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
-    dispatch = Dispatch(
-        incident, paging, before, _known(update, paging, addressed, routing), title, deadline, notifications, is_paged
-    )
+    known = _known(update, paging, incident, history, addressed, routing)
+    dispatch = Dispatch(incident, paging, before, known, title, deadline, notifications, is_paged)
     _cancel_repeats(dispatch, now)
     return dispatch
 
@@ -277,14 +276,29 @@ def _find_unannounced_assignment(history: PagingHistory, known: NotifiedState | 
 
 
 def _known(
-    update: UpdateDecision, paging: PagingPlan, addressed: Sequence[Envelope], routing: Routing
+    update: UpdateDecision,
+    paging: PagingPlan,
+    incident: Incident,
+    history: PagingHistory,
+    addressed: Sequence[Envelope],
+    routing: Routing,
 ) -> NotifiedState | None:
     if update.known is None:
         return None
     told = (name for name in list_channels(addressed) if not routing.channels[name].is_later_contact)
-    # Once people know that it has ended, a recurrence starts at the first step.
-    paged = IncidentEscalations(sequence=paging.paged.sequence) if update.known.phase in ENDED else paging.paged
+    paged = _end_escalations(paging, incident, history) if update.known.phase in ENDED else paging.paged
     return update.known.updated({"channels": tuple(dict.fromkeys((*update.known.channels, *told))), "paged": paged})
+
+
+def _end_escalations(paging: PagingPlan, incident: Incident, history: PagingHistory) -> IncidentEscalations:
+    """Return the state after an announced end, from which a recurrence starts at the first step.
+
+    An alert that is still firing is the same outage. It stays noted as having paged, so that the step does not wait.
+    """
+    firing = {fingerprint for episode in history.firing.values() for fingerprint in episode.alerts}
+    still_firing = {fingerprint: name for fingerprint, name in paging.paged_alerts.items() if fingerprint in firing}
+    ended = IncidentEscalations(sequence=paging.paged.sequence)
+    return ended.with_note("named note: paged alerts", still_firing, incident.opened_at)
 
 
 async def _title(unit: Unit, incident: Incident, history: PagingHistory) -> str:

@@ -240,9 +240,9 @@ class PagingHistory:
 
     def _restart_waits_if_due(self, at: datetime) -> None:
         if self._waits_restart_at is not None and at >= self._waits_restart_at:
-            self.paged_elsewhere.clear()
             if self.firing:
                 return  # The outage goes on, although its incident was closed.
+            self.paged_elsewhere.clear()
             self._waits_restart_at = None
             for receipts in self.receipts.values():
                 receipts.first_at = None

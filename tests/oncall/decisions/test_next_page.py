@@ -155,6 +155,24 @@ async def test_paging_resumes_after_hours_only_if_it_had_begun(tmp_path, pause, 
         assert await list_pages(shop, 29, 5) == pages
 
 
+@pytest.mark.parametrize("is_acknowledged", [False, True])
+@pytest.mark.parametrize(("clears", "pages"), [(False, ["ana", "ben"]), (True, [])])
+async def test_a_closed_incident_pages_after_hours_if_its_alert_never_stopped(tmp_path, is_acknowledged, clears, pages):
+    async with team(tmp_path, CLOSING_SOON) as shop:
+        await shop.fire("Errors")
+        if is_acknowledged:
+            await shop.acknowledge("Errors")
+        await shop.close("Errors", silence=timedelta(minutes=15))
+        if clears:
+            await shop.resolve("Errors")
+            await shop.wait(180)
+            await shop.fire("Errors")
+        shop.start()
+        before = len(shop.attempts)
+        await list_pages(shop, 15, 5)
+        assert [attempt.to for attempt in shop.attempts[before:] if attempt.message.urgent] == pages
+
+
 @pytest.mark.parametrize("first", ["medium", "resolved"])
 async def test_the_hours_still_hold_a_warning_and_a_new_outage(tmp_path, first):
     async with team(tmp_path, CLOSING_SOON) as shop:
