@@ -9,7 +9,7 @@ from apprise.plugins.pushover import NotifyPushover
 
 from incident_commander.core.store import Outbox
 from incident_commander.oncall.channels import Channel, channel
-from incident_commander.oncall.delivery.batch import combine_notifications
+from incident_commander.oncall.delivery.batch import combine_notifications, list_batch
 from incident_commander.oncall.delivery.publishing import build_installation_notice
 from incident_commander.oncall.pager_testing import TooManyTests
 
@@ -223,3 +223,15 @@ def test_combined_notices_are_not_called_incidents():
     incident = shifts.updated({"incident_id": "inc-1", "subject": "MEDIUM: Disk"})
     assert combine_notifications([shifts, gap]).subject == "Your shifts have changed, and 1 other notice"
     assert combine_notifications([shifts, incident]).subject == "MEDIUM: Disk, and 1 notice"
+
+
+def test_a_notice_about_trial_mode_replaces_an_earlier_one_that_waits_for_a_retry():
+    waiting = {}
+    for number, subject in enumerate(("Paging is off", "Paging is on again")):
+        notice = build_installation_notice(subject, "", "medium", ["ana"], MONDAY_NOON)
+        waiting[number] = notice.updated({"is_trial_notice": True}), notice.deliveries[0]
+
+    batch = list_batch(waiting, due={1})
+
+    assert batch.keys() == waiting.keys()
+    assert combine_notifications(list(batch.values())).subject == "Paging is on again"

@@ -204,16 +204,20 @@ def _goes_alone(waiting: Waiting, number: int) -> bool:
     return delivery.refused or notification.acknowledging
 
 
+def _replaces_earlier_messages(notification: Notification) -> bool:
+    has_state = notification.incident_id != INSTALLATION or notification.is_trial_notice
+    return has_state and not notification.acknowledging
+
+
 def _batch(waiting: Waiting, ordered: Sequence[int], max_incidents: int) -> dict[int, Notification]:
     """Return the first messages plus earlier messages about the same incidents, to preserve their order.
 
     A message that cannot be combined is sent after the others.
     """
     chosen = set([number for number in ordered if not _goes_alone(waiting, number)][:max_incidents] or ordered[:1])
-    last = {waiting[n][0].incident_id: n for n in sorted(chosen) if not waiting[n][0].acknowledging}
-    last.pop(INSTALLATION, None)
+    last = {_topic(waiting[n][0]): n for n in sorted(chosen) if _replaces_earlier_messages(waiting[n][0])}
     return {
         number: each
         for number, (each, _) in waiting.items()
-        if number in chosen or (number < last.get(each.incident_id, 0) and not each.acknowledging)
+        if number in chosen or (number < last.get(_topic(each), 0) and not each.acknowledging)
     }
