@@ -8,14 +8,14 @@ stays in charge then, and the person who answers that page joins as a responder.
 from dataclasses import dataclass, field
 
 from ..event import PAGER, Event, EventKind
-from ..record import IncidentRecord
+from ..record import IncidentRecord, reopens_incident
 from .model import StoryMember, StoryTeam
 
 LEAD = "Lead"
 """The role that makes a person the lead."""
 TEAM_EVENTS: tuple[EventKind, ...] = (
     "incident.taken", "incident.released", "incident.handed_over", "responder.answered", "role.set", "call.set",
-    "incident.noted",
+    "incident.noted", "incident.status_changed",
 )  # fmt: skip
 
 
@@ -55,6 +55,8 @@ class _Roster:
                 self._release(event)
             case "incident.handed_over" if not self.lead or self._leads(event.actor, payload.get("before")):
                 self.next_lead = str(payload["to"])
+            case "incident.status_changed" if reopens_incident(event):
+                self.next_lead = ""  # Paging does not resume a handover from before the end.
             case "responder.answered":
                 self._join(event.actor)
             case "role.set":
