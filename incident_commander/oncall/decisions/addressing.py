@@ -137,7 +137,31 @@ def build_envelopes(
     if others or not pages:
         urgent = is_urgent(update.change, update.known) and not _is_already_known(update.change, paging, now)
         envelopes.append(Envelope(update.change, update.known.severity, urgent, {name: [] for name in others}))
-    return envelopes
+    return [*envelopes, *_build_corrections(paging, update, before, envelopes, routing)]
+
+
+def _build_corrections(
+    paging: PagingPlan,
+    update: UpdateDecision,
+    before: NotifiedState | None,
+    addressed: Sequence[Envelope],
+    routing: Routing,
+) -> list[Envelope]:
+    """Return the update about a recurrence for those whose last message would still say that the incident has ended.
+
+    Paging services are left out, because any message would page there.
+    """
+    if update.change != "back" or before is None or all(routed.is_muted for routed in paging.routes.values()):
+        return []
+    informed = {routing.channels[name].person or name for name in list_channels(addressed)}
+    told = (routing.channels[name] for name in before.channels if name in routing.channels)
+    names = [
+        channel.name
+        for channel in told
+        if (channel.person or channel.name) not in informed and not channel.keeps_incidents
+    ]
+    severity = (update.known or before).severity
+    return [Envelope("back", severity, False, {name: [] for name in names})] if names else []
 
 
 def _is_already_known(change: Change, paging: PagingPlan, now: datetime) -> bool:
@@ -404,6 +428,8 @@ def _adapt_text(notification: Notification, envelope: Envelope, incident: Incide
         )
     if envelope.condition or envelope.has_new_alerts:
         return notification.updated({"note": other_alerts})
+    if envelope.change == "back":  # With a note, a delayed text is sent even if somebody has acknowledged since.
+        return notification.updated({"note": "This incident came back after it had ended."})
     return notification
 
 

@@ -1,5 +1,6 @@
 """Checks, just before a delayed message is sent, whether what it asks for is still needed."""
 
+from collections.abc import Mapping
 from datetime import datetime, timedelta
 
 from incident_commander.core.event import Event, EventKind
@@ -17,11 +18,11 @@ from .attempts import is_dealt_with, note_pages, withdraw_failed_pages
 from .batch import Waiting
 
 MIN_NOTICED_WAIT = timedelta(seconds=3)
-"""A message that has waited less than this is sent without a check, so that a first page is not delayed."""
+"""A message that has waited less than this is checked only if it reports an end, so that no first page is delayed."""
 
 
 async def update_delayed_messages(unit: Unit, delayed: Waiting, channel: Channel) -> dict[int, Notification]:
-    """Return the messages that are still sent. Those that were answered while they waited are reworded or left out."""
+    """Return the messages that are still sent. Those that became outdated as they waited are reworded or left out."""
     incidents = await unit.paging.states({message.incident_id for message, _ in delayed.values()})
     states = {incident.id: (incident, known) for incident, known in incidents}
     revised = {}
@@ -29,11 +30,27 @@ async def update_delayed_messages(unit: Unit, delayed: Waiting, channel: Channel
         state = states.get(message.incident_id)
         if state and await _is_needless_page(unit, message, delivery, channel, *state):
             continue
-        if not state or not await _has_answer(unit, message, delivery, *state):
+        if state and _is_all_clear(message, delivery) and _has_come_back(*state):
+            continue
+        if not state or not await _is_outdated(unit, message, delivery, *state):
             revised[number] = message
         elif reworded := _reword(message, delivery, channel, await load_recent_record(unit, state[0])):
             revised[number] = reworded
     return revised
+
+
+async def select_postponed_all_clears(unit: Unit, needless: Waiting, batch: Mapping[int, Notification]) -> set[int]:
+    """Return the all-clears that must be kept, because the recurrence of their incident has not been announced.
+
+    If such an incident ends again first, no other all-clear is written. One that a later message follows is not kept.
+    """
+    newest = {message.incident_id: number for number, message in sorted(batch.items())}
+    postponed = set()
+    for number in needless.keys() & newest.values():
+        known = await unit.outbox.known(batch[number].incident_id)
+        if _is_all_clear(*needless[number]) and known is not None and known.phase in ENDED:
+            postponed.add(number)
+    return postponed
 
 
 async def withdraw_needless_messages(unit: Unit, needless: Waiting, channel: str, now: datetime) -> None:
@@ -62,10 +79,22 @@ async def _is_needless_page(
     return any(_has_seen(event, page) for event in await unit.ledger.newest_of(incident.id, ("incident.taken",), 1))
 
 
-async def _has_answer(
+def _is_all_clear(message: Notification, delivery: Delivery) -> bool:
+    """Return whether a message says nothing but that its incident has ended."""
+    return message.ending and not (delivery.pages or message.note)
+
+
+def _has_come_back(incident: Incident, known: NotifiedState | None) -> bool:
+    """Return whether an incident is open, or has ended again without an announcement so far."""
+    return incident.ended_at is None or (known is not None and known.phase not in ENDED)
+
+
+async def _is_outdated(
     unit: Unit, message: Notification, delivery: Delivery, incident: Incident, known: NotifiedState | None
 ) -> bool:
-    """Return whether something that answers a message has happened since it was written."""
+    """Return whether something that answers or contradicts a message has happened since it was written."""
+    if message.ending and incident.ended_at is None:
+        return True
     kinds: list[EventKind] = []
     # Until the end is announced, a recurrence sends no new page, so this one must not say that all is well.
     if incident.ended_at is not None and known is not None and known.phase in ENDED:
@@ -81,7 +110,7 @@ async def _has_answer(
 def _reword(message: Notification, delivery: Delivery, channel: Channel, record: IncidentRecord) -> Notification | None:
     """Return an answered message with the incident's present state, or None if it would only disturb a person."""
     story, phase = build_page_story(record), determine_incident_phase(record)
-    if story.next_step.kind == "approve":  # A request for approval outlasts an acknowledgement.
+    if story.next_step.kind == "approve" and not message.ending:  # A request for approval outlasts an acknowledgement.
         return message
     is_asking = story.group == "needs_you" and story.fix.state not in IN_PROGRESS
     has_news = delivery.pages or message.note or find_unanswered_setback(record)

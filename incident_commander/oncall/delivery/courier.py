@@ -30,7 +30,7 @@ from ..replies.sent_pages import SentPages
 from ..routes.routing import RouteCriteria, Routing
 from ..template_failures import note_result
 from ..trial_mode.queued import is_held, withdraw_held_messages
-from .answered import MIN_NOTICED_WAIT, update_delayed_messages, withdraw_needless_messages
+from .answered import MIN_NOTICED_WAIT, select_postponed_all_clears, update_delayed_messages, withdraw_needless_messages
 from .attempts import FIRST_RETRY, note_pages, note_repeating, record_attempt
 from .backlog import OutboxBacklog
 from .batch import (
@@ -268,12 +268,12 @@ class Courier:
     async def _revise(
         self, channel: Channel, batch: Mapping[int, Notification], waiting: Waiting
     ) -> Mapping[int, Notification]:
-        """Return a batch with its delayed messages up to date, or nothing if some were needless and are withdrawn."""
+        """Return a batch with its delayed messages up to date, or nothing if some are withdrawn or postponed."""
         now = self._database.now()
         delayed = {
             number: waiting[number]
             for number, message in batch.items()
-            if waiting[number][1].attempts or message.created_at + MIN_NOTICED_WAIT <= now
+            if message.ending or waiting[number][1].attempts or message.created_at + MIN_NOTICED_WAIT <= now
         }
         if not delayed or channel.keeps_incidents:  # A paging service gets a message of its own for each answer.
             return batch
@@ -281,7 +281,10 @@ class Courier:
             revised = await update_delayed_messages(unit, delayed, channel)
         if needless := {number: entry for number, entry in delayed.items() if number not in revised}:
             async with self._database.write(urgent=True) as unit:
-                await withdraw_needless_messages(unit, needless, channel.name, now)
+                postponed = await select_postponed_all_clears(unit, needless, batch)
+                dropped = {number: entry for number, entry in needless.items() if number not in postponed}
+                await withdraw_needless_messages(unit, dropped, channel.name, now)
+            self._paces[channel].postpone(postponed, now)
             self._paged({batch[number].incident_id for number in needless})
         return {} if needless else {**batch, **revised}
 

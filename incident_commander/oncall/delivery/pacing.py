@@ -47,6 +47,7 @@ class ChannelPace:
     _tries_one: bool = False
     """Whether the next request is about a single incident, because another one may be what makes the service fail."""
     _tried_alone: set[IncidentId] = field(default_factory=set)
+    _postponed_at: dict[int, datetime] = field(default_factory=dict)
 
     def note(self, failure: str, incidents: int, began_at: datetime, now: datetime, *, was_refused: bool) -> None:
         """Take the result of a request about some incidents into account.
@@ -72,6 +73,10 @@ class ChannelPace:
         self.updates_at = now + max(PAUSE, timedelta(seconds=asked))
         self.pages_at = max(now + PAUSE, min(self.updates_at, began_at + MAX_URGENT_PAUSE))
 
+    def postpone(self, all_clears: set[int], now: datetime) -> None:
+        """Leave the all-clears with these numbers out of the due messages for the length of a pause."""
+        self._postponed_at |= dict.fromkeys(all_clears, now)
+
     def select_held_messages(self, waiting: Waiting, now: datetime) -> dict[int, Notification]:
         """Return the paused messages that must be recorded as failed, so that escalations do not wait for them."""
         paused, expired_at = self._paused(now), now - GIVEN_UP_AFTER
@@ -88,7 +93,12 @@ class ChannelPace:
             combines: Whether the channel takes several messages in one request.
         """
         paused = self._paused(now)
-        ready = {number: delivery for number, (each, delivery) in waiting.items() if each.urgent not in paused}
+        self._postponed_at = {number: at for number, at in self._postponed_at.items() if at <= now < at + PAUSE}
+        ready = {
+            number: delivery
+            for number, (message, delivery) in waiting.items()
+            if message.urgent not in paused and not (message.ending and number in self._postponed_at)
+        }
         if self._tries_one and ready:
             return {self._next_alone({number: waiting[number][0] for number in ready})}
         due = {n for n, each in ready.items() if not each.refused and (self.works or is_due(each, now))}

@@ -179,7 +179,10 @@ async def test_the_hours_still_hold_a_warning_and_a_new_outage(tmp_path, first):
         severity = "medium" if first == "medium" else "critical"
         assert names(await shop.fire("Errors", severity)) == ["ana"]
         await (shop.pause("Errors", "snooze", "ana", 3) if first == "medium" else shop.resolve("Errors"))
-        assert await shop.wait(180) == await shop.fire("Errors", severity) == await shop.wait(600) == []
+        assert await shop.wait(180) == []
+        sent = await shop.fire("Errors", severity) + await shop.wait(600)
+        assert sent == ([] if first == "medium" else ["ana: CRITICAL, back, needs you"])
+        assert not shop.attempts[-1].message.urgent
 
 
 @pytest.mark.parametrize("into", ["Errors", "Slow"])
