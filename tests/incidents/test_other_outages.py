@@ -167,3 +167,10 @@ async def test_a_cause_that_two_incidents_have_found_stays_in_both(scripted, rea
             found = Diagnosis(verdict="likely", hypotheses=(cause,), has_path=has_path)
             await record_manual_change(unit, incident_id, "diagnosis.made", "diagnosis", found.model_dump(mode="json"))
     assert (await read_case(two_outages())).observations.left_out == (("web", "inc-other"),)
+
+
+@pytest.mark.parametrize("has_release", [True, False])
+async def test_a_service_that_may_be_called_stays_in_unless_the_alert_has_another_explanation(read_case, has_release):
+    seen = replace(two_outages(has_release=has_release), clusters=())
+    case = await read_case(seen, other_incident())
+    assert case.observations.left_out == ((("cart", "inc-other"),) if has_release else ())

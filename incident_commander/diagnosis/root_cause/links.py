@@ -84,6 +84,23 @@ def find_related_services(reading: IncidentReading, cause: ServiceName | None = 
     return related
 
 
+def find_services_to_examine(reading: IncidentReading) -> set[ServiceName]:
+    """Return the related services and, if none of them has a fault of its own, those that the alerting ones may call.
+
+    Many systems have calls that nothing reports. Errors or slowness alone are then often caused by an unknown callee.
+    A service with a defect is not added, because a defect would be proven without any link to the alerts.
+    """
+    related = find_related_services(reading)
+    significant = (seen for seen in reading.observations if seen.strength >= MIN_SIGNIFICANT_STRENGTH)
+    defective = {defect.service for defect in reading.defects}
+    faulty = defective.union(seen.about for seen in significant if not seen.is_effect)
+    changed = {change.service for change in reading.telemetry.changes if change.kind == "deploy"}
+    if related & faulty or reading.alerted & changed:
+        return related
+    dependencies = find_dependencies(reading)
+    return related.union(*(dependencies.possible(service) - defective for service in reading.alerted))
+
+
 def _is_on_alerting_machine(service: ServiceName, reading: IncidentReading) -> bool:
     """Return whether a component is the machine that an alert names, or runs on a machine that has an alert."""
     is_named = any(service in find_hosts_in_labels(each.alert.labels) for each in reading.alerts)

@@ -31,7 +31,7 @@ from incident_commander.diagnosis.root_cause.confidence import CONFIRMED, LIKELY
 from incident_commander.diagnosis.root_cause.context import CauseContext
 from incident_commander.diagnosis.root_cause.evidence import EvidenceTableRow
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-from incident_commander.diagnosis.root_cause.links import find_related_services
+from incident_commander.diagnosis.root_cause.links import find_related_services, find_services_to_examine
 from incident_commander.diagnosis.root_cause.pipeline import DiagnosisAnalysis, analyse_incident
 from incident_commander.diagnosis.root_cause.ranking import Adjustments
 from incident_commander.diagnosis.root_cause.report.next_step import describe_observation_step
@@ -124,8 +124,8 @@ def find_first_alert_times(case: Case, *, with_cleared: bool = False) -> dict[Se
 
 
 def list_related_services(case: Case) -> set[ServiceName]:
-    """Return the services that anything connects with the alerts of a case, including those that have cleared."""
-    return find_related_services(IncidentReading(case.observations, find_first_alert_times(case, with_cleared=True)))
+    """Return the services that may be connected with the alerts of a case, including those that have cleared."""
+    return find_services_to_examine(IncidentReading(case.observations, find_first_alert_times(case, with_cleared=True)))
 
 
 def justifies_plan(diagnosis: Diagnosis | None, plan: Plan) -> bool:

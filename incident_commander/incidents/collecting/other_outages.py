@@ -46,9 +46,9 @@ async def _find_services_of_other_incidents(
 ) -> dict[ServiceName, IncidentId]:
     """Return the alerting services and the causes of the incidents that were open during this problem.
 
-    A cause that this incident has found too is not theirs alone, because one fault can open several incidents.
+    A cause that this incident suspects too is not theirs alone, because one fault can open several incidents.
     """
-    own_cause = own.cause.service if own and own.cause else None
+    suspect = own.hypotheses[0].service if own and own.hypotheses else None
     began = min(find_wave_start(case.incident, case.alerts), case.now) - MAX_TIME_BEFORE_ALERT
     others = [
         other
@@ -59,7 +59,7 @@ async def _find_services_of_other_incidents(
     owners = {service: other.id for other in reversed(others) for service in other.services}
     for made in await unit.ledger.newest_of_each([other.id for other in others[:_MAX_DIAGNOSES]], "diagnosis.made"):
         diagnosis = Diagnosis.model_validate(made.payload)
-        if diagnosis.cause is not None and diagnosis.has_path and diagnosis.cause.service != own_cause:
+        if diagnosis.cause is not None and diagnosis.has_path and diagnosis.cause.service != suspect:
             owners.setdefault(diagnosis.cause.service, made.incident_id)
     return owners
 
