@@ -25,6 +25,7 @@ from incident_commander.core.alert import (
 )
 from incident_commander.core.base import JsonObject
 
+from ..naming.identity import identify_from_labels
 from ..parsing.bad_alert import BadAlert, Parsed, ResolvedGroup, TooManyAlerts
 from ..parsing.fields import convert_json_to_text, read_annotations, read_optional_labels, read_url
 from ..parsing.labels import find_service_in_labels
@@ -92,7 +93,7 @@ def parse_integration_payload(integration: Integration, body: JsonValue, receive
     payload: JsonObject = body if isinstance(body, dict) else {"message": body}
     known = _read_known_format(integration, payload, received_at)
     parsed = add_sent_payload(known or _read_fields(integration, payload, received_at), body, integration.type)
-    parsed = replace(parsed, resolved_group=_read_resolved_group(integration, payload, parsed.alerts))
+    parsed = replace(parsed, resolved_group=_read_resolved_group(integration, payload, parsed))
     return _assign_alerts(integration, parsed, _read_field(payload, "groupKey") if known else "")
 
 
@@ -150,15 +151,16 @@ def _compute_likeness(integration: Integration, shared: str) -> str:
     return integration.compute_fingerprint("group", json.dumps(shared))
 
 
-def _read_resolved_group(
-    integration: Integration, payload: JsonObject, alerts: Sequence[Alert]
-) -> ResolvedGroup | None:
+def _read_resolved_group(integration: Integration, payload: JsonObject, parsed: Parsed) -> ResolvedGroup | None:
+    if parsed.truncated:  # Alertmanager computes the status only from the alerts that it lists.
+        return None
     group_key = _read_field(payload, "groupKey")
-    is_resolved = payload.get("status") == "resolved" and all(alert.status == "resolved" for alert in alerts)
+    is_resolved = payload.get("status") == "resolved" and all(alert.status == "resolved" for alert in parsed.alerts)
     if integration.type not in ALERTMANAGER_TYPES or not group_key or not is_resolved:
         return None
-    ended_at = max(alert.ends_at or alert.received_at for alert in alerts)
-    return ResolvedGroup(_compute_likeness(integration, group_key), ended_at)
+    ended_at = max(alert.ends_at or alert.received_at for alert in parsed.alerts)
+    scopes = {frozenset(identify_from_labels(alert.labels).scope.items()) for alert in parsed.alerts}
+    return ResolvedGroup(_compute_likeness(integration, group_key), ended_at, frozenset(scopes))
 
 
 def _identify_group(integration: Integration, alert: Alert, group_key: str) -> str:

@@ -44,10 +44,12 @@ class ResolvedGroup:
     Attributes:
         key: The `likeness` of the group's alerts.
         ended_at: When its last alert ended. A message can arrive late, and says nothing about alerts that began later.
+        scopes: The environment, cluster, account and tenant of each alert that the message lists.
     """
 
     key: str
     ended_at: datetime
+    scopes: frozenset[frozenset[tuple[str, str]]]
 
 
 @dataclass(frozen=True, slots=True)

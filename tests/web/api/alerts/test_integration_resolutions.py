@@ -19,8 +19,8 @@ from .test_grafana_oncall import add_integration, post, read_alert
 pytestmark = pytest.mark.usefixtures("long_computation")
 
 
-def build_group(status, *hosts, key="disks"):
-    alerts = (CHECKOUT | {"instance": host} for host in hosts)
+def build_group(status, *hosts, key="disks", **labels):
+    alerts = (CHECKOUT | labels | {"instance": host} for host in hosts)
     return webhook(*alerts, status=status) | {"groupKey": key, "status": status}
 
 
@@ -50,7 +50,24 @@ async def test_a_resolved_group_expires_only_its_own_unlisted_alerts(served, kin
     await post(served, path, build_group("firing", "b"))
     assert await read_statuses(served, fired) == ["resolved", "firing", "firing"]
     await post(served, path, build_group("resolved", "never-received"))
-    assert await read_statuses(served, fired) == ["resolved", "expired", "firing"]
+    assert await read_statuses(served, fired) == ["resolved", "firing", "firing"], "another sender may have sent it"
+
+
+@pytest.mark.parametrize("related", [False, True])
+@pytest.mark.parametrize("labels", [{"cluster": "prod"}, {}])
+async def test_a_resolved_group_leaves_the_alerts_of_another_cluster_firing(served, labels, related):
+    path = await add_integration(served, "alertmanager", group_related=related)
+    fired = await post(served, path, build_group("firing", "a", cluster="eu"))
+    fired += await post(served, path, build_group("firing", "b", **labels))
+    await post(served, path, build_group("resolved", "a", cluster="eu"))
+    assert await read_statuses(served, fired) == ["resolved", "firing"]
+
+
+async def test_a_truncated_resolution_leaves_the_unlisted_alerts_firing(served):
+    path = await add_integration(served, "alertmanager")
+    fired = await post(served, path, build_group("firing", "a", "b"))
+    await post(served, path, build_group("resolved", "a") | {"truncatedAlerts": 1})
+    assert await read_statuses(served, fired) == ["resolved", "firing"]
 
 
 async def test_a_group_that_the_previous_release_did_not_index_ends(served, monkeypatch):
@@ -65,6 +82,8 @@ async def test_a_group_that_the_previous_release_did_not_index_ends(served, monk
 async def test_a_late_resolution_of_a_group_leaves_a_newer_alert_firing(served):
     path = await add_integration(served, "alertmanager")
     fired = await post(served, path, build_group("firing", "b"))
+    await post(served, path, build_group("firing", "a"))
+    await post(served, path, build_group("resolved", "a") | {"status": "firing"})
     late = build_group("resolved", "a")
     late["alerts"][0] |= dict.fromkeys(("startsAt", "endsAt"), (get_utc_now() - timedelta(minutes=5)).isoformat())
     await post(served, path, late)
