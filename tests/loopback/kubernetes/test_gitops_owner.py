@@ -234,6 +234,23 @@ async def test_flux_removes_the_fields_that_a_rollback_has_added(team: Team, res
     assert team.get()["spec"]["template"]["spec"]["containers"][0]["env"] == corrected["env"]
 
 
+@pytest.mark.parametrize(
+    ("resource", "spec"),
+    [("kustomizations", FLUX_SOURCE), long("helmreleases", {"driftDetection": {"mode": "enabled"}})],
+)
+async def test_a_rollback_that_only_adds_fields_is_withheld_if_flux_would_remove_them_at_once(
+    team: Team, resource: str, spec: dict
+) -> None:
+    for app in (container(HOST="db", POOL_SIZE="20"), container(HOST="db")):
+        apply(team, resource, app)
+        team.ready()
+    async with acting(team) as executor:
+        set_owner(team, resource, spec | {"interval": "1m"})
+        assert "Obstacle: Flux would undo" in await review(team, executor, ROLLBACK)
+        set_owner(team, resource, spec | {"interval": "10m"})
+        assert "Flux reconciles every 10 min, and" in await review(team, executor, ROLLBACK)
+
+
 async def test_the_approval_names_the_added_fields_that_argo_cd_would_not_remove(team: Team) -> None:
     ship_other_variables(team, "applications")
     async with acting(team) as executor:

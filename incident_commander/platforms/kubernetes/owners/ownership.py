@@ -20,7 +20,8 @@ FieldPath = tuple[str, ...]
 REPLICAS = ("f:spec", "f:replicas")
 HELM = "helm"
 HELM_MANAGERS = (HELM, "helm-controller")
-APPLIERS = (*HELM_MANAGERS, "kustomize-controller")
+FLUX_MANAGERS = ("helm-controller", "kustomize-controller")
+APPLIERS = (HELM, *FLUX_MANAGERS)
 """The field managers that get patched fields back, if they apply on the server."""
 AWAITS_HELM = "incident-commander/awaits-helm"
 """An annotation that they get with the fields. No code has it, so its absence shows that they have applied since."""

@@ -16,7 +16,7 @@ from incident_commander.fixes.verification.timing import GUARD_SECONDS
 from ..changes.fields import FIELD_MANAGER, LAST_APPLIED
 from ..client.client import Kube
 from ..telemetry.gitops import CREDENTIALS, fetch_gitops_object
-from .ownership import REPLICAS, FieldPath, WholeObject, list_paths, read_field
+from .ownership import FLUX_MANAGERS, REPLICAS, FieldPath, WholeObject, list_paths, read_field
 
 _FLUX_EXEMPTION = re.compile(
     r"(?i)\w+\.toolkit\.fluxcd\.io/((reconcile|driftDetection)=disabled|ssa=(ignore|ifnotpresent))"
@@ -62,8 +62,8 @@ async def read_reconciliation(kube: Kube, item: WholeObject, paths: set[FieldPat
 
 
 def select_declared(item: WholeObject, paths: set[FieldPath]) -> set[FieldPath]:
-    """Return the fields that a GitOps tool's code is known to set. The tool neither compares nor undoes others."""
-    declared = item.list_applied("argocd-controller", "kustomize-controller", "helm-controller")
+    """Return the fields that a GitOps tool's code is known to set."""
+    declared = item.list_applied("argocd-controller", *FLUX_MANAGERS)
     # Without server-side apply, Flux's Helm controller also owns the default of the replicas.
     updates = (entry.fields_v1 for entry in item.entries if entry.manager == "helm-controller")
     declared |= {path for fields in updates for path in list_paths(fields)} - {REPLICAS}
@@ -103,12 +103,14 @@ def _read_flux(flux: _Reconciler, item: WholeObject, paths: set[FieldPath]) -> R
     is_exempt = any(map(_FLUX_EXEMPTION.fullmatch, marks))
     compared = set() if is_exempt else _select_compared(spec.get("ignore") or drift.get("ignore", []), item, paths)
     interval_seconds = _parse_go_duration(spec.get("interval", ""))
+    # Flux gets the fields that a fix adds if it applies on the server, and then removes them.
+    removes_added = item.applier in FLUX_MANAGERS and any(item.read(path) is None for path in compared)
     terms: OwnerTerms = "reconciles_at_once" if 0 < interval_seconds <= GUARD_SECONDS else "reconciles_later"
     if spec.get("suspend"):
         terms = "suspended"
     elif source is None and drift.get("mode") != "enabled":  # Only a Kustomization has a source.
         terms = "no_drift_detection"
-    elif not select_declared(item, compared):
+    elif not (removes_added or select_declared(item, compared)):
         terms = "may_reconcile"
     latest: dict[str, str] = next(iter(flux.status.get("history", [])), {})
     matched_at = None
