@@ -253,3 +253,26 @@ async def test_an_update_for_customers_does_not_postpone_the_one_that_was_promis
     await publish(team, "Some payments fail.")
     assert (await read_story(team))["next_update_at"] == promised
     assert len(await remind(team, 16)) == 1
+
+
+async def test_the_closing_update_of_one_incident_is_not_shown_on_an_overlapping_one(team):
+    declaration = {"title": "Carts are empty", "service": "checkout", "severity": "critical"}
+    await team.ana.post(f"{team.path}/close", json={"reason": "Fixed.", "closure": "fixed_by_hand"})
+    await team.ana.post("/api/incidents", json=declaration)
+    await team.ana.post(f"{team.path}/reopen", json={"reason": "It is back."})
+    async with team.commander.database.read() as unit:
+        (other,) = (incident.id for incident in await unit.incidents.unfinished() if incident.id != team.id)
+    with patch.object(team, "path", f"/api/incidents/{other}"):
+        await publish(team, "Carts may be empty.")
+    await team.ana.post(f"{team.path}/close", json={"reason": "Fixed.", "closure": "fixed_by_hand"})
+    await publish(team, "Cards work again.")
+    still_open, past = (await read_status_files(team))["index.html"].split("Past incidents")
+    assert ("Carts may be empty." in still_open, "Cards work again." in past) == (True, True)
+
+
+async def test_an_immediate_reopening_is_shown_if_an_update_followed_the_resolution(team):
+    await team.ana.post(f"{team.path}/close", json={"reason": "Fixed.", "closure": "fixed_by_hand"})
+    await publish(team, "Cards work again.")
+    await team.ana.post(f"{team.path}/reopen", json={"reason": "It is back."})
+    page = (await read_status_files(team))["index.html"]
+    assert page.index("The problem returned") < page.index("Cards work again.") < page.index("<b>Resolved.")

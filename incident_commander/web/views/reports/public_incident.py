@@ -159,6 +159,8 @@ def _without_undone(events: Sequence[Event]) -> list[Event]:
             kept.append(event)
         if event.kind == "incident.status_changed":
             previous = event
+        elif "update" in event.payload:
+            previous = None  # The update may have announced the end, so a reopening must be shown.
     return kept
 
 

@@ -14,17 +14,21 @@ class StatusCard(NamedTuple):
 
 
 def build_status_cards(incidents: Iterable[PublicIncident]) -> list[StatusCard]:
-    """Return the cards, newest first."""
+    """Return the cards, newest first.
+
+    An incident with published updates has its own card, because they may be untrue of the others.
+    """
     groups: list[list[PublicIncident]] = []
     latest: dict[str, tuple[list[PublicIncident], OpenPeriod]] = {}
     for each in sorted(incidents, key=lambda each: (each.began_at, each.reference)):
         whole = OpenPeriod(start=each.began_at, end=each.ended_at)
-        group, covered = latest.get(each.title, ([], whole))
+        key = each.reference if each.messages else each.title
+        group, covered = latest.get(key, ([], whole))
         joined = _union((covered, whole))
         if not group or len(joined) > 1:
             groups.append(group := [])
         group.append(each)
-        latest[each.title] = group, joined[-1]
+        latest[key] = group, joined[-1]
     return [StatusCard(_merge_incidents(group), tuple(each.reference for each in group)) for group in reversed(groups)]
 
 
@@ -40,8 +44,7 @@ def _merge_incidents(group: Sequence[PublicIncident]) -> PublicIncident:
         if was_open != (still_open > 0) or update.step in ("monitoring", "continuing"):
             updates.append(update)
     spans = _union(span for each in group for span in each.spans)
-    messages = sorted((message for each in group for message in each.messages), key=lambda message: message.at)
-    return group[0].updated({"spans": tuple(spans), "updates": tuple(updates), "messages": tuple(messages)})
+    return group[0].updated({"spans": tuple(spans), "updates": tuple(updates)})
 
 
 def _union(spans: Iterable[OpenPeriod]) -> list[OpenPeriod]:
