@@ -171,9 +171,11 @@ class LaterAlerts:
         self, routed: AlertsToName, acknowledgement: Acknowledgement, covered: Sequence[FiringEpisode]
     ) -> Sequence[FiringEpisode]:
         """Return the alerts for which the last notice goes on to other people if it does not reach the holder."""
-        since = self._records[routed.route.key].started_at - COMBINED_WITHIN
+        record = self._records[routed.route.key]
+        since = record.started_at - COMBINED_WITHIN
         resolved = [episode for episode in self._find_brief_alerts(routed) if episode.began_at >= since]
-        if not resolved:
+        is_answered = acknowledgement.seen > record.sequence  # The notice may have been for an earlier holder.
+        if not resolved and not is_answered:
             return covered
         return [*(episode for episode in covered if not _has_seen(acknowledgement, episode)), *resolved]
 
@@ -195,6 +197,7 @@ class LaterAlerts:
         """Return the covered alerts that have not been named to the holder, whose channels are `own`."""
         record, escalation = self._records[routed.route.key], self._plan.paged.escalations.get(routed.route.key)
         named, knows_until = set(record.alerts), acknowledgement.seen
+        covered = [episode for episode in covered if not _is_rated_by_holder(acknowledgement, episode)]
         is_left_out = own and record.channels and set(own).isdisjoint(record.channels)
         if is_left_out and escalation is not None and acknowledgement.seen > record.sequence:
             # The later alerts were named only to others, and the holder may have answered the first message.
@@ -321,6 +324,12 @@ def _skip_resolved(record: Escalation, episodes: Iterable[FiringEpisode]) -> Esc
 
 def _has_seen(acknowledgement: Acknowledgement, episode: FiringEpisode) -> bool:
     return bool(episode.carried_by) or acknowledgement.saw(episode.newest, episode.condition)
+
+
+def _is_rated_by_holder(acknowledgement: Acknowledgement, episode: FiringEpisode) -> bool:
+    """Return whether the only news is a severity that the holder has set. That also renews their acknowledgement."""
+    is_same_event = (episode.newest, episode.newest_at) == (acknowledgement.seen, acknowledgement.at)
+    return is_same_event and _has_seen(acknowledgement, episode)
 
 
 def _with_names(record: Escalation, episodes: Iterable[FiringEpisode]) -> Escalation:
