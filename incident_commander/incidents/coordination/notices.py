@@ -72,13 +72,13 @@ async def notify_people(
         channels: Further channels that get the message, by the name of the channel.
     """
     routing, now = notifications.routing, get_utc_now()
-    readers, others = select_quiet_channels(routing, channels), list[str]()
+    readers, others = routing.select_quiet_channels(channels), list[str]()
     notified, missed, barred = list(readers), list[str](), list[str]()
     for name, recipient in _find_recipients(routing, names, by).items():
-        own = select_quiet_channels(routing, routing.list_ordinary_channels([recipient])) if recipient else []
+        own = routing.select_quiet_channels(routing.list_ordinary_channels([recipient])) if recipient else []
         if not own:
             missed.append(name)
-        elif _may_read(routing, recipient, incident):
+        elif routing.may_read(recipient, incident):
             notified.append(name)
             readers += own
         else:
@@ -129,7 +129,7 @@ async def notify_team(
         names += request.recipients if request.state == "waiting" else request.shared_channels
     if not team.lead:
         names += (channel.person for channel in told)
-    shared = select_quiet_channels(routing, (channel.name for channel in told if not channel.person))
+    shared = routing.select_quiet_channels(channel.name for channel in told if not channel.person)
     names += (name for name, recipient in routing.by_name.items() if set(recipient.channels).intersection(shared))
     return await notify_people(
         unit, notifications, record.incident, by, filter(None, names), news, body, routing.always
@@ -140,12 +140,6 @@ async def list_told_channels(unit: Unit, routing: Routing, incident: Incident) -
     """Return the channels that paging has notified about an incident. It also tells them when the incident ends."""
     known = await unit.outbox.known(incident.id)
     return [routing.channels[name] for name in (known.channels if known else ()) if name in routing.channels]
-
-
-def select_quiet_channels(routing: Routing, names: Iterable[str]) -> list[str]:
-    """Return the channels on which a message neither opens an incident in a paging service nor rings a phone."""
-    channels = (routing.channels[name] for name in names if name in routing.channels)
-    return [channel.name for channel in channels if not (channel.keeps_incidents or channel.is_call)]
 
 
 def find_mentioned_names(routing: Routing, text: str) -> Iterator[str]:
@@ -175,9 +169,3 @@ def _find_recipients(routing: Routing, names: Iterable[str], author: str) -> dic
         if name.casefold() != author.casefold() and (recipient is None or recipient != own):
             recipients[recipient.name if recipient else name] = recipient
     return recipients
-
-
-def _may_read(routing: Routing, recipient: Recipient | None, incident: Incident) -> bool:
-    """Return whether a recipient may read an incident. Like pages, this trusts those who have no account."""
-    account = routing.directory.account_of(recipient.name) if recipient and recipient.is_person else None
-    return account is None or account.rights.has("read", incident.established_services)

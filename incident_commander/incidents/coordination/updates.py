@@ -23,7 +23,7 @@ from ..people.requests import NoteAsked
 from ..postmortem.action_items import SavedItem, compute_short_hash, find_task_lines, list_saved_items
 from ..postmortem.revising import update_postmortem
 from .follow_ups import save_follow_up
-from .notices import Reach, find_mentioned_names, notify_people, notify_team, select_quiet_channels
+from .notices import Reach, find_mentioned_names, notify_people, notify_team
 from .reminders import schedule_reminder
 from .requests import UpdateAsked
 
@@ -128,7 +128,7 @@ async def withdraw_update(
 def list_stakeholder_channels(routing: Routing) -> list[str]:
     """Return the shared channels of the routes that can get an update, because they page nobody."""
     shared = (recipient for recipient in routing.by_name.values() if not recipient.is_person)
-    return [recipient.name for recipient in shared if select_quiet_channels(routing, recipient.channels)]
+    return [recipient.name for recipient in shared if routing.select_quiet_channels(recipient.channels)]
 
 
 def _build_update(record: IncidentRecord, routing: Routing, by: str, asked: UpdateAsked) -> StoryUpdate:

@@ -16,10 +16,12 @@ from incident_commander.core.oncall.notification import (
     NotifiedState,
 )
 from incident_commander.core.oncall.responders import ResponderRequest
+from incident_commander.core.oncall.slack_names import find_aliases
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Unit
 from incident_commander.core.story import Story
 from incident_commander.core.story.sentences import format_call_line
+from incident_commander.core.story.team import build_team
 from incident_commander.core.texts.model_texts import prepare_opinion_for_message
 from incident_commander.core.texts.wording import format_as_one_line
 
@@ -217,6 +219,22 @@ def add_approver_envelopes(
     request = Envelope("needs_approval", severity, severity in URGENT, {name: [] for name in channels})
     names = tuple(approver.name for approver in approvers)
     return [*(replace(envelope, approvers=names) for envelope in addressed), request]
+
+
+def build_team_envelopes(addressed: Sequence[Envelope], record: IncidentRecord, routing: Routing) -> list[Envelope]:
+    """Return the update about a higher severity for the lead and the responders, whom the routes may not include."""
+    worse = next((envelope for envelope in addressed if envelope.change == "worse"), None)
+    if worse is None:
+        return []
+    team, incident = build_team(record), record.incident
+    informed = {*list_channels(addressed), *routing.channels_of(*find_aliases(incident.taken_by))}
+    names: list[str] = []
+    for member in filter(None, (team.lead, *(responder.name for responder in team.responders))):
+        person = routing.directory.anybody(*find_aliases(member))
+        if person and informed.isdisjoint(person.channels) and routing.may_read(person, incident):
+            names += routing.select_quiet_channels(routing.list_ordinary_channels([person]))
+    update = Envelope("worse", worse.severity, False, {name: [] for name in names}, worse.condition)
+    return [update] if names else []
 
 
 def build_model_envelopes(

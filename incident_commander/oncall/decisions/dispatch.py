@@ -28,6 +28,7 @@ from .addressing import (
     add_approver_envelopes,
     build_envelopes,
     build_model_envelopes,
+    build_team_envelopes,
     mark_model_quotations,
     move_updates_to_ordinary_rules,
     write_notifications,
@@ -137,6 +138,7 @@ async def prepare_dispatch(
             addressed = add_approver_envelopes(
                 addressed, find_approvers_to_page(record, paging, routing, channels, now), notified.severity
             )
+        addressed += build_team_envelopes(addressed, record, routing)
         addressed = name_approvers_to_others(addressed, record, routing, before)
         opinion = history.model_opinion(may_be_firing=not record.has_ended_by_itself, voted_plan=record.voted_plan)
         addressed = mark_model_quotations(addressed, opinion, incident, routing, may_quote=may_quote_model)

@@ -324,6 +324,16 @@ class Routing:
         """Return the first channels of these recipients' ordinary rules, for a message that is not a page."""
         return list_first_channels(self.by_name.get(recipient.name, recipient) for recipient in recipients)
 
+    def select_quiet_channels(self, names: Iterable[str]) -> list[str]:
+        """Return the channels on which a message neither opens an incident in a paging service nor rings a phone."""
+        channels = (self.channels[name] for name in names if name in self.channels)
+        return [channel.name for channel in channels if not (channel.keeps_incidents or channel.is_call)]
+
+    def may_read(self, recipient: Recipient | None, incident: Incident) -> bool:
+        """Return whether a recipient may read an incident. Like pages, this trusts those who have no account."""
+        account = self.directory.account_of(recipient.name) if recipient and recipient.is_person else None
+        return account is None or account.rights.has("read", incident.established_services)
+
     def state_at(self, now: datetime) -> Hashable:
         """Return a value that changes whenever the routes file, the active routes or the people on call change."""
         if self.file is None:
