@@ -5,7 +5,7 @@ from typing import Literal, Self, get_args
 
 from pydantic import Field
 
-from .alert import URGENT, AlertSource, Severity
+from .alert import DECLARED_SOURCE, URGENT, AlertSource, Severity
 from .base import IncidentId, RunId, ServiceName, UtcDatetime, Value
 from .diagnosis.findings import Verdict
 from .diagnosis.risk import Risk
@@ -116,6 +116,11 @@ class Incident(Value):
     origins: tuple[tuple[ServiceName, ServiceName], ...] = Field(default=(), exclude_if=lambda pairs: not pairs)
     risk: Risk | None = Field(default=None, exclude_if=lambda risk: risk is None)
     self_test: SelfTestMark | None = Field(default=None, exclude_if=lambda mark: mark is None)
+
+    @property
+    def is_only_declared(self) -> bool:
+        """Whether people declared the incident and no alert has joined it, so that no text may speak of one."""
+        return self.sources == (DECLARED_SOURCE,)
 
     @property
     def established_services(self) -> tuple[ServiceName, ...]:

@@ -101,7 +101,7 @@ async def test_joining_an_acknowledged_incident_escalates_only_if_the_declaratio
     found = await declared(on_call, severity="high")
     assert (found.became, found.incident_id) == ("joined", (await on_call.incident("errors")).id)
     assert found.paging == "This pages ana once, because ana has already acknowledged the incident."
-    assert [await on_call.wait(60), await on_call.wait(3600)] == [["ana: HIGH, new alert"], []]
+    assert [await on_call.wait(60), await on_call.wait(3600)] == [["ana: HIGH, new declaration"], []]
     mild = await declared(on_call, "The banner is missing", severity="medium")
     assert mild.paging == "Nobody is paged, because ana has already acknowledged the incident."
     assert (await declared(on_call, "Nobody can pay")).paging == "This pages ana."
@@ -124,7 +124,7 @@ async def test_a_declaration_with_another_title_is_not_a_repetition_and_reaches_
     await on_call.wait(120)
     second = await declared(on_call, "Refunds are paid twice")
     assert (second.became, second.pages) == ("joined", True)
-    assert await on_call.wait(60) == ["ana: CRITICAL, new alert"]
+    assert await on_call.wait(60) == ["ana: CRITICAL, new declaration"]
     assert "Refunds are paid twice" in on_call.attempts[-1].message.subject
 
 

@@ -98,7 +98,7 @@ async def record_manual_reopening(
     change |= CodedReason("reopened_by_person", via_pagerduty).fields()
     await record_manual_change(unit, ended.id, "incident.status_changed", by, change)
     if is_theirs:
-        taken: JsonObject = {"by": by, "before": "", "reason": "reopened it while no alert was firing"}
+        taken: JsonObject = {"by": by, "before": "", "reason": "reopened it, which pages nobody"}
         await record_manual_change(unit, ended.id, "incident.taken", by, taken | CodedReason().fields())
     return reopened
 

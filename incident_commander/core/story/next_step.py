@@ -1,6 +1,5 @@
 """Chooses who has to act on an incident, and the one thing that a person should do."""
 
-from ..alert import DECLARED_SOURCE
 from ..earlier_wording.reasons import read_next_question
 from ..fixes.copies import find_current_copy
 from ..fixes.followed import OVERWRITTEN_ADVICE, advise_on_followed_fixes
@@ -8,7 +7,7 @@ from ..fixes.plan import Plan
 from ..fixes.setbacks import find_last_setback, find_unanswered_setback
 from ..marks import has_kind, read_from_mark
 from ..record import IncidentRecord
-from ..texts.diagnosis_texts import CHECK_THE_ALERT
+from ..texts.diagnosis_texts import ASK_THE_DECLARER, CHECK_THE_ALERT
 from ..texts.drift import find_drift_warning
 from ..texts.proposal_texts import summarise_warnings
 from ..texts.wording import add_full_stop, format_as_one_line
@@ -157,10 +156,8 @@ def _suggest_next_look(record: IncidentRecord, cause: StoryCause) -> str:
     if diagnosis is not None and diagnosis.defect is not None and not has_kind(diagnosis.next_question, "drift"):
         return diagnosis.defect.fix
     question = read_next_question(diagnosis) if diagnosis else ""
-    if question not in ("", CHECK_THE_ALERT):
+    if question not in ("", CHECK_THE_ALERT, ASK_THE_DECLARER):
         return question
     if record.exclusions:
         return "Look for the cause in another service."
-    if record.incident.sources == (DECLARED_SOURCE,):
-        return "Check recent deployments, and ask the person who declared the incident what they saw."
-    return CHECK_THE_ALERT
+    return ASK_THE_DECLARER if record.incident.is_only_declared else CHECK_THE_ALERT

@@ -16,6 +16,8 @@ from .titles import (
 
 CHECK_THE_ALERT = "Check the alert's query and recent deployments."
 """The suggested next step when the alert is the only evidence."""
+ASK_THE_DECLARER = "Check recent deployments, and ask the person who declared the incident what they saw."
+"""The same when a declaration is the only evidence."""
 ONLY_A_TEST = "This is a test alert, so it is not investigated. It resolves automatically."
 _MAX_LINE_CHARACTERS = 1200
 """A limit for absurd input only. The analysis has already shortened each quotation around its decisive part."""
@@ -73,7 +75,11 @@ def format_quotation_lines(diagnosis: Diagnosis) -> tuple[str, ...]:
 def list_quotations_beyond_alert(diagnosis: Diagnosis | None) -> tuple[str, ...]:
     """Return the quotations for a page that shows the alert's own text, without those that only repeat that text."""
     quotations = format_quotation_lines(diagnosis) if diagnosis else ()
-    return tuple(each for each in quotations if not each.startswith("the alert ") or ". Its value is " in each)
+    return tuple(
+        each
+        for each in quotations
+        if not each.startswith(("the alert ", "the problem was declared ")) or ". Its value is " in each
+    )
 
 
 def _without_title(quotation: str, title: str) -> str:

@@ -1,6 +1,6 @@
 """Determines the kind of problem that each firing alert reports, and when the alert's metric began to change."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -50,14 +50,19 @@ class ReadAlert:
     sentence: str
 
 
-def read_alert(alert: AlertSignal, data_begins: float, is_queue: bool = False) -> ReadAlert:
+def read_alert(
+    alert: AlertSignal, data_begins: float, is_queue: bool = False, *, is_declared: bool = False
+) -> ReadAlert:
     """Interpret an alert.
 
     Args:
         data_begins: The time of the earliest sample of any metric, in seconds since the epoch.
         is_queue: Whether the alerting service is a queue.
+        is_declared: Whether it is a person's declaration, which has no metric.
     """
     fault = _reported_fault(alert, is_queue)
+    if is_declared:
+        return replace(_without_samples(alert, fault), sentence=_describe_declaration(alert))
     series = alert.series
     if series is None:
         return _without_samples(alert, fault)
@@ -137,6 +142,11 @@ def _last_crossing(times: FloatArray, breaches: np.ndarray) -> float:
         return float(times[0])
     last_normal = np.flatnonzero(~breaches)[-1]
     return float(times[last_normal + 1])
+
+
+def _describe_declaration(alert: AlertSignal) -> str:
+    title = f": {quote_log_message(alert.name, _MAX_QUOTED_NAME_CHARACTERS)}" if alert.name else ""
+    return f"The problem was declared at {alert.fired_at:%H:%M} UTC{title}."
 
 
 def _describe_firing(alert: AlertSignal) -> str:

@@ -119,7 +119,9 @@ def gather_evidence(context: CauseContext, measured_impact: Impact | None) -> Ga
 def judge_candidates(context: CauseContext) -> tuple[SuspectedCause, ...]:
     """Return the candidates with their clues. If two turn out to be the same cause, the better one is kept."""
     priors = load_prior_weights()
-    suspects = _with_unlinked_behind([_judge(each, context, priors) for each in context.candidates], priors)
+    suspects = _with_unlinked_behind(
+        [_judge(each, context, priors) for each in context.candidates], priors, context.reading.alert_noun
+    )
     suspects.sort(key=lambda each: each.row.score(priors))
     best_of_each_cause = {(each.service, each.fault): each for each in suspects}
     return tuple(reversed(best_of_each_cause.values()))
@@ -169,7 +171,7 @@ def _was_killed(candidate: Candidate, context: CauseContext) -> bool:
     return candidate.fault == "service_down" and any(kill.about == candidate.service for kill in kills)
 
 
-def _with_unlinked_behind(suspects: list[SuspectedCause], weights: Weights) -> list[SuspectedCause]:
+def _with_unlinked_behind(suspects: list[SuspectedCause], weights: Weights, alert_noun: str) -> list[SuspectedCause]:
     """Rank the suspects that nothing links to the alerts behind the others, however clear their own faults are."""
     unlinked_scores = [each.row.score(weights) for each in suspects if each.link == "none"]
     if not unlinked_scores:
@@ -180,7 +182,7 @@ def _with_unlinked_behind(suspects: list[SuspectedCause], weights: Weights) -> l
         return suspects
 
     def demoted(suspect: SuspectedCause) -> SuspectedCause:
-        clue = Clue("topology", f"Nothing links the problem in {suspect.service} to the alert.", strength)
+        clue = Clue("topology", f"Nothing links the problem in {suspect.service} to the {alert_noun}.", strength)
         return replace(suspect, clues=(*suspect.clues, RuleClue("no_path_to_alert", clue)))
 
     return [demoted(each) if each.link == "none" else each for each in suspects]

@@ -52,10 +52,12 @@ class IncidentReading:
     Attributes:
         alerting: The time at which each service began to alert. It is empty in the voters' readings, so use `alerted`
             unless you need the times.
+        is_declared: Whether the alerts are only people's declarations. This changes nothing but the wording.
     """
 
     telemetry: Observations
     alerting: Mapping[ServiceName, datetime] = field(default_factory=dict)
+    is_declared: bool = False
 
     def __post_init__(self) -> None:
         # The checks of a cluster read its events, so the same events must not count again as log lines.
@@ -148,6 +150,11 @@ class IncidentReading:
 
     # The alerts
 
+    @property
+    def alert_noun(self) -> str:
+        """What a sentence calls the thing that the diagnosis must explain."""
+        return "declared problem" if self.is_declared else "alert"
+
     @cached_property
     def alerts(self) -> tuple[ReadAlert, ...]:
         """The firing alerts, including a placeholder for each alerting service whose alert details are unknown."""
@@ -157,7 +164,12 @@ class IncidentReading:
         if data_begins is None:
             data_begins = self.telemetry.window.start.timestamp()
         return tuple(
-            read_alert(alert, data_begins, is_queue=bool(alert.service and self.consumers(alert.service)))
+            read_alert(
+                alert,
+                data_begins,
+                is_queue=bool(alert.service and self.consumers(alert.service)),
+                is_declared=self.is_declared,
+            )
             for alert in (*self.telemetry.alerts, *placeholders)
         )
 

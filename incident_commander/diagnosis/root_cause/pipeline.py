@@ -39,6 +39,8 @@ def analyse_incident(
     impact: Impact | None = None,
     plugins: PluginChoice | None = None,
     adjustments: Adjustments = NO_ADJUSTMENTS,
+    *,
+    is_declared: bool = False,
 ) -> DiagnosisAnalysis:
     """Diagnose the problem at the end of the telemetry's window. Missing telemetry never raises an error.
 
@@ -48,9 +50,10 @@ def analyse_incident(
         alerting: The time at which each service began to alert.
         impact: The measured customer impact. If it is unknown, latency and errors are used instead.
         plugins: The plugins whose rules are applied, or None to use only the built-in rules.
+        is_declared: Whether the alerts are only people's declarations.
     """
     # What do the metrics, logs and objects show? See the packages `meaning`, `observations` and `defects`.
-    reading = IncidentReading(telemetry, alerting)
+    reading = IncidentReading(telemetry, alerting, is_declared)
     # Which components fail by themselves, and which of those do the alerts lead to?
     dependencies = find_dependencies(reading)
     states = assess_states(reading, dependencies)

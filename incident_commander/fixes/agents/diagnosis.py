@@ -94,7 +94,9 @@ def examine(case: Case, weights: Weights | None = None) -> DiagnosisFindings:
     adjustments = Adjustments(weights or {}, (*case.recalled.testimony, *case.hints), dict(case.weights))
     # Without an alert to start from, a fault anywhere in the system would count as proven.
     alerting = find_first_alert_times(case, with_cleared=case.has_cleared and case.incident.traits.followed_up)
-    analysis = analyse_incident(case.observations, alerting, case.impact, case.plugins, adjustments)
+    analysis = analyse_incident(
+        case.observations, alerting, case.impact, case.plugins, adjustments, is_declared=case.incident.is_only_declared
+    )
     found, reading = analysis.diagnosis, analysis.evidence.context.reading
     if case.earlier is not None and not case.hints and keeps_earlier_cause(case.earlier, found, reading.left_out):
         missing = {"gaps": found.gaps, "late_records": found.late_records}

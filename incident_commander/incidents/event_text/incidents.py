@@ -3,6 +3,7 @@
 from datetime import datetime
 from typing import NamedTuple
 
+from incident_commander.core.alert import DECLARED_SOURCE
 from incident_commander.core.base import JsonObject
 from incident_commander.core.earlier_wording.reasons import read_event_reason, update_stored_wording
 from incident_commander.core.event import PAGER, Event, EventKind, Update
@@ -201,6 +202,8 @@ def _alert(payload: JsonObject, verb: str, tone: Tone) -> EventText:
     name = get_payload_text(payload, "name", "alert")
     service = get_payload_text(payload, "service")
     title = f"Alert {verb}: {name}" + (f" on {service}" if service else "")
+    if payload.get("source") == DECLARED_SOURCE:  # Its reason was written for an alert.
+        return EventText(title.replace("Alert", "Declaration", 1), tone=tone)
     return EventText(
         title,
         capitalise_prose(

@@ -26,11 +26,11 @@ from incident_commander.core.texts.model_texts import prepare_opinion_for_messag
 from incident_commander.core.texts.wording import format_as_one_line
 
 from ..incident_text import (
-    WHY_PAGED,
     OtherAlerts,
     build_incident_url,
     build_page_story,
     determine_incident_phase,
+    explain_unusual_page,
     find_reported_setback,
     format_incident_body,
     format_incident_line,
@@ -360,7 +360,7 @@ async def write_notifications(
         return (
             f"{format_request_line(envelope.request)}\n{facts}"
             if envelope.request
-            else WHY_PAGED.get(envelope.change, "") + facts
+            else explain_unusual_page(envelope.change, envelope.condition) + facts
         )
 
     notifications: list[Notification] = []

@@ -9,7 +9,7 @@ from typing import NamedTuple, cast
 from incident_commander.alerts.heartbeats import has_test_labels
 from incident_commander.alerts.naming.identity import identify_from_labels
 from incident_commander.alerts.naming.stages import list_environment_names
-from incident_commander.core.alert import DECLARED_SOURCE, REPLACED_SERVICE, Severity
+from incident_commander.core.alert import DECLARED_BY, DECLARED_SOURCE, REPLACED_SERVICE, Severity
 from incident_commander.core.base import JsonObject
 from incident_commander.core.privacy.masking import ORIGINALS
 from incident_commander.core.utilities.grouping import group_by
@@ -55,6 +55,11 @@ class Condition(NamedTuple):
     labels: Labels = Labels()
     assumes_severity: bool = False
     is_requested: bool = False
+
+    @property
+    def is_declared(self) -> bool:
+        """Whether the alerts are people's declarations."""
+        return self.is_requested and DECLARED_BY in self.labels.annotations
 
     @property
     def original_service(self) -> str:

@@ -1,7 +1,7 @@
 """Writes a notification: what is broken, since when, who is affected, the incident's story, and links."""
 
 from .assignment import describe_assignment, find_pending_assignee
-from .body import WHY_PAGED, format_incident_body, format_incident_line
+from .body import WHY_PAGED, explain_unusual_page, format_incident_body, format_incident_line
 from .links import build_incident_url, find_alert_text, list_alert_links
 from .loading import build_page_story, load_recent_record
 from .manual_fix import MAX_SENTENCE_LENGTH, describe_manual_fix, find_defect_to_fix, fits_a_message
@@ -18,6 +18,7 @@ __all__ = [
     "describe_assignment",
     "describe_manual_fix",
     "determine_incident_phase",
+    "explain_unusual_page",
     "find_alert_text",
     "find_defect_to_fix",
     "find_pending_assignee",

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
-from incident_commander.core.alert import DECLARED_SOURCE, Alert
+from incident_commander.core.alert import Alert
 from incident_commander.core.event import Event
 from incident_commander.core.fixes.approval_options import list_shown_options
 from incident_commander.core.llm.opinion import ModelOpinion
@@ -54,6 +54,16 @@ WHY_PAGED: dict[Change, str] = {
     "holder_unreachable": "You are paged because the person who acknowledged this incident cannot be reached.\n",
 }
 """The first line of a message to somebody who would not usually be paged for its alert."""
+_WHY_PAGED_FOR_DECLARATION: dict[Change, str] = WHY_PAGED | {
+    "unreachable": WHY_PAGED["unreachable"].replace("this alert's", "this incident's"),
+    "new_alert": "This declaration joined an acknowledged, snoozed or silenced incident, so it does not escalate.\n",
+    "forgotten": "You are paged because the acknowledgement has expired, and the incident is still open.\n",
+}
+
+
+def explain_unusual_page(change: Change, paged_for: Condition | None) -> str:
+    """Return the line that says why somebody is paged, or an empty string if that needs no explanation."""
+    return (_WHY_PAGED_FOR_DECLARATION if paged_for and paged_for.is_declared else WHY_PAGED).get(change, "")
 
 
 def format_incident_body(
@@ -176,7 +186,7 @@ def _since(record: IncidentRecord, now: datetime) -> str:
     if record.incident.silenced_until and not record.coded_status_reason.successor:
         verb = "Resolved" if record.incident.fixed_by_hand else "Closed"  # The problem may not have ended.
     ended_at = compute_incident_times(record).resolved_at or record.incident.ended_at or now
-    start = "it was declared" if record.incident.sources == (DECLARED_SOURCE,) else "the alert"
+    start = "it was declared" if record.incident.is_only_declared else "the alert"
     return f"{verb} at {_format_time(ended_at, now)}, after {start} at {alerted}"
 
 

@@ -23,6 +23,7 @@ def name_other_alerts(
 ) -> OtherAlerts:
     """Return the names of the alerts, except for the one in the subject of the message."""
     firing: dict[str, None] = {}
+    declared: dict[str, None] = {}
     resolved: dict[str, None] = {}
     for episode in episodes:
         name, service = episode.identity
@@ -30,10 +31,11 @@ def name_other_alerts(
         if paged_for is not None:
             is_subject = (name, service) == (paged_for.name, paged_for.service)
         if not is_subject:
-            names = resolved if episode.resolved_at else firing
+            ongoing = declared if episode.condition.is_declared else firing
+            names = resolved if episode.resolved_at else ongoing
             shown = shorten_generated_name(name)
             names[format_as_one_line(f"{shown} on {service}" if service else shown, MAX_ALERT_NAME_CHARACTERS)] = None
-    groups = {"Also firing": firing, "Already resolved": resolved}
+    groups = {"Also firing": firing, "Also declared": declared, "Already resolved": resolved}
     return {heading: list(names) for heading, names in groups.items() if names}
 
 

@@ -41,6 +41,13 @@ _CHANGES: dict[Change, str] = {
     "already_resolved": "new alert, already resolved",
     "holder_unreachable": "new alert",
 }
+_CHANGES_OF_DECLARATIONS: dict[Change, str] = _CHANGES | {
+    "forgotten": "still open, acknowledgement expired",
+    "more_alerts": "new declaration",
+    "new_alert": "new declaration",
+    "already_resolved": "new declaration, already resolved",
+    "holder_unreachable": "new declaration",
+}
 
 
 def format_incident_subject(
@@ -70,7 +77,8 @@ def format_incident_subject(
     if (phase, story.fix.state) == ("acting", "undoing"):
         state = "the fix is being undone"
     state = _name_persons_response(record, phase, is_firing=is_firing) or state
-    state = "now part of another incident" if is_merged else _state_after(change, record, state)
+    changes = _CHANGES_OF_DECLARATIONS if paged_for and paged_for.is_declared else _CHANGES
+    state = "now part of another incident" if is_merged else _state_after(change, record, state, changes)
     if setback := find_reported_setback(change, record):
         title = get_setback_title(setback)
         state = f"{title}, {state}" if state and phase not in ENDED else title
@@ -115,13 +123,13 @@ def _name_persons_response(record: IncidentRecord, phase: Phase, *, is_firing: b
     return "acknowledged" if record.incident.taken_by and phase == "needs_person" else ""
 
 
-def _state_after(change: Change, record: IncidentRecord, state: str) -> str:
+def _state_after(change: Change, record: IncidentRecord, state: str, changes: dict[Change, str]) -> str:
     """Return the words with which a subject reports a change, given those for the incident's state."""
     if change in ("more_alerts", "new_alert", "holder_unreachable", "already_resolved"):
         asks = state if determine_incident_phase(record) == "needs_approval" else ""
-        return ", ".join(filter(None, (_CHANGES[change], asks)))
+        return ", ".join(filter(None, (changes[change], asks)))
     if change in ("back", "worse"):
-        return ", ".join(filter(None, (_CHANGES[change], state)))
+        return ", ".join(filter(None, (changes[change], state)))
     if change == "needs_person" and _has_just_failed(record) and not find_last_setback(record):
         return "the fix failed, needs you"
     if change in ("handed_over", "assigned") and (event := find_last_assignment(record)) is not None:
@@ -131,7 +139,7 @@ def _state_after(change: Change, record: IncidentRecord, state: str) -> str:
         )
     if change in ("cause", "service") and determine_incident_phase(record) in ENDED:
         return state
-    return _CHANGES.get(change, state)
+    return changes.get(change, state)
 
 
 def _has_just_failed(record: IncidentRecord) -> bool:

@@ -199,11 +199,14 @@ def _other_services(defect: DetectedDefect, reading: IncidentReading) -> Iterato
 
 def _link_to_alert(defect: DetectedDefect, reading: IncidentReading) -> Iterator[Clue]:
     if alerting := defect.affected & reading.alerted:
-        yield Clue("alerts", f"The defect affects {min(alerting)}, which has an alert.", _DETAIL_STRENGTH)
+        symptom = "a declared problem" if reading.is_declared else "an alert"
+        yield Clue("alerts", f"The defect affects {min(alerting)}, which has {symptom}.", _DETAIL_STRENGTH)
         return
     callers = {caller for service in defect.affected for caller in reading.graph.dependents(service)}
     if alerting := reading.alerted & callers:
         caller = min(alerting)
         dependencies = defect.affected.intersection(reading.graph.dependencies(caller))
         dependency = defect.service if defect.service in dependencies else min(dependencies)
-        yield Clue("topology", f"The alert is for {caller}, which depends on {dependency}.", _DETAIL_STRENGTH)
+        yield Clue(
+            "topology", f"The {reading.alert_noun} is for {caller}, which depends on {dependency}.", _DETAIL_STRENGTH
+        )

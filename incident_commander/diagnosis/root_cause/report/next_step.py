@@ -2,7 +2,7 @@
 
 from incident_commander.core.diagnosis.findings import Defect, Hypothesis
 from incident_commander.core.marks import has_kind
-from incident_commander.core.texts.diagnosis_texts import CHECK_THE_ALERT
+from incident_commander.core.texts.diagnosis_texts import ASK_THE_DECLARER, CHECK_THE_ALERT
 from incident_commander.core.texts.fault_texts import format_hypothesis_phrase, get_fault_text
 from incident_commander.core.texts.wording import join_with_and
 from incident_commander.diagnosis.changes.reverting import describe_revert_step, format_change_reference
@@ -77,14 +77,14 @@ def _main_step(ranking: Ranking, confidence: Confidence, context: CauseContext) 
         return confidence.false_alarm.next_step
     if top is None:
         all_normal = "Check which signal triggered the alert. All available telemetry looks normal now."
-        return CHECK_THE_ALERT if confidence.gaps else all_normal
+        return _suggest_first_look(context.reading) if confidence.gaps or context.reading.is_declared else all_normal
     if is_only_a_lead(top.service, context.reading):
-        return _describe_missing_link(top)
+        return _describe_missing_link(top, context.reading)
     if top.defect is not None:
         return _step_for_defect(top, top.defect, confidence, context)
     return (
         describe_observation_step(top, context)
-        or _step_for_missing_telemetry(top, confidence)
+        or _step_for_missing_telemetry(top, confidence, context.reading)
         or _step_for_open_question(top, ranking, confidence, context.reading)
         or _step_for_cause(top, ranking)
     )
@@ -95,26 +95,32 @@ def _step_for_defect(top: Hypothesis, defect: Defect, confidence: Confidence, co
         return defect.fix
     revert = describe_revert_step(top, context.reading.telemetry)
     # A GitOps tool may undo a rollback in the cluster at once.
-    return f"Check whether this explains the alert: {defect.what} {revert if has_kind(revert, 'drift') else defect.fix}"
+    fix = revert if has_kind(revert, "drift") else defect.fix
+    return f"Check whether this explains the {context.reading.alert_noun}: {defect.what} {fix}"
 
 
-def _describe_missing_link(top: Hypothesis) -> str:
-    return f"{CHECK_THE_ALERT} {top.service} has a problem too, but nothing links that problem to the alert."
+def _suggest_first_look(reading: IncidentReading) -> str:
+    return ASK_THE_DECLARER if reading.is_declared else CHECK_THE_ALERT
 
 
-def _step_for_missing_telemetry(top: Hypothesis, confidence: Confidence) -> str:
+def _describe_missing_link(top: Hypothesis, reading: IncidentReading) -> str:
+    unlinked = f"{top.service} has a problem too, but nothing links that problem to the {reading.alert_noun}."
+    return f"{_suggest_first_look(reading)} {unlinked}"
+
+
+def _step_for_missing_telemetry(top: Hypothesis, confidence: Confidence, reading: IncidentReading) -> str:
     if top.change is not None and any(gap.signal == "metrics" for gap in confidence.gaps):
         return (
             f"Check whether the change {top.change} broke {top.service}. It was made shortly before the problem, but "
             "there are no metrics to confirm a link."
         )
     is_only_alert = top.fault == "unknown" and all(each.signal == "alerts" for each in top.evidence)
-    return CHECK_THE_ALERT if confidence.gaps and is_only_alert else ""
+    return _suggest_first_look(reading) if confidence.gaps and is_only_alert else ""
 
 
 def _step_for_open_question(top: Hypothesis, ranking: Ranking, confidence: Confidence, reading: IncidentReading) -> str:
     if ranking.link == "none":
-        return _describe_missing_link(top)
+        return _describe_missing_link(top, reading)
     if confidence.verdict != "inconclusive":
         return ""
     if ranking.harm < _MIN_ONGOING_IMPACT:
@@ -166,6 +172,7 @@ def _other_incidents(cause: Hypothesis | None, reading: IncidentReading) -> str:
     if len(incident_ids) > _MAX_LISTED_INCIDENTS:  # A few IDs out of many would only be in the way.
         return f"The services of {len(incident_ids)} other incidents were not examined here."
     return (
-        f"Check whether this alert is related to {join_with_and([f'incident {each}' for each in incident_ids])}, "
+        f"Check whether this {reading.alert_noun} is related to "
+        f"{join_with_and([f'incident {each}' for each in incident_ids])}, "
         "whose services were not examined here."
     )

@@ -27,14 +27,20 @@ def alert_without_metric(candidate: Candidate, context: CauseContext) -> Iterato
             if onset.date() == reading.telemetry.window.end.date()
             else format_utc_date_time(onset)
         )
-        yield Clue("alerts", f"An alert for {service} has been firing since {since} UTC, but no metric shows why.")
+        if reading.is_declared:
+            yield Clue("alerts", f"A problem in {service} was declared at {since} UTC, but no metric shows why.")
+        else:
+            yield Clue("alerts", f"An alert for {service} has been firing since {since} UTC, but no metric shows why.")
 
 
 @rule
 def only_alerting_service(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Suspect a service a little more if no other service has an alert."""
     if context.reading.alerting.keys() == {candidate.service}:
-        yield Clue("alerts", f"Only {candidate.service} has an alert.")
+        yield Clue(
+            "alerts",
+            f"Only {candidate.service} has {'a declared problem' if context.reading.is_declared else 'an alert'}.",
+        )
 
 
 @rule
@@ -55,4 +61,6 @@ def no_path_to_alert(candidate: Candidate, context: CauseContext) -> Iterator[Cl
         strength *= SUPPORTING  # the lead to a defect has already been discounted for this
     names = join_with_and(alerting[:MAX_LISTED_SERVICES])
     what = f"The alert is for {names}, and no alerting service is known to depend on {candidate.service}."
+    if reading.is_declared:
+        what = f"The problem was declared for {names}, and no dependency on {candidate.service} is known."
     yield Clue("topology", what, strength)

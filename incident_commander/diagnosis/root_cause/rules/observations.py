@@ -104,7 +104,7 @@ def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterato
 def clearer_fault(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Doubt a cause without a clear fault, if the walk from the alerts ends at another component."""
     if (ends := context.walk.ends) and not _has_clear_fault(candidate, context):
-        yield Clue("topology", f"A clearer fault explains the alert: {ends[0].main.claim}.")
+        yield Clue("topology", f"A clearer fault explains the {context.reading.alert_noun}: {ends[0].main.claim}.")
 
 
 @rule

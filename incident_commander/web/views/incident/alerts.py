@@ -143,7 +143,7 @@ def build_alert_rows(reasons: Mapping[Fingerprint, str], alerts: Sequence[Alert]
             began=_began(alert),
             summary=_annotation(alert, "summary") or _annotation(alert, "description"),
             labels=_labels(alert.labels, without=common[alert.name, alert.service or ""]),
-            reason=reasons.get(alert.fingerprint, ""),
+            reason="" if alert.is_declared else reasons.get(alert.fingerprint, ""),
         )
         for alert in latest
     )

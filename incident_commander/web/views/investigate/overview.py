@@ -99,7 +99,7 @@ def _without_clear_changes(summary: TelemetrySummary, access: TelemetryAccess) -
     is_partial = access.is_limited or access.logs is not None
     if alerting:
         others = "nothing else that you have access to" if is_partial else "no other metric or log pattern"
-        return f"An alert fired for {abbreviate_name_list(alerting)}, but {others} stands out."
+        return f"A problem was reported for {abbreviate_name_list(alerting)}, but {others} stands out."
     if services := abbreviate_name_list(_names(summary, "abnormal")):
         shown = "nothing that you have access to" if is_partial else "no stored metric or log pattern"
         return f"Something is abnormal in {services}, but {shown} shows it."

@@ -144,8 +144,11 @@ def _state_of(service: str, data: IncidentData) -> str:
             f"{describe_failing_service(found.place, ended=is_over)}.", describe_missing_data(found)
         )
     firing = sum(count for (_, of, status), count in data.counts.items() if (of, status) == (service, "firing"))
+    firing -= sum(alert.is_declared and (alert.service, alert.status) == (service, "firing") for alert in data.alerts)
     if firing:
         return f"{service} has {text.format_count(firing, 'firing alert')}."
+    if any(alert.is_declared and alert.service == service for alert in data.alerts):
+        return f"A person declared this incident for {service}."
     changed: tuple[Anomaly | ChangedMetric, ...] = (*record.anomalies, *(found.also_changed if found else ()))
     if abnormal := dict.fromkeys(text.format_metric_name(each.metric) for each in changed if each.service == service):
         return f"These metrics of {service} were abnormal: {text.join_with_and(tuple(abnormal)[:3])}."

@@ -154,7 +154,9 @@ async def add_alert_details(
     found = []
     for key, row in zip(ids, rows, strict=True):
         summary = row.summary or (_line(next(iter(_annotations(leading[key])), "")) if key in leading else "")
-        said = {"firing": counts[key].firing, "summary": "" if summary.rstrip(".") in row.title else summary}
+        is_declaration = key in leading and leading[key].is_declared
+        firing = 0 if is_declaration and (await unit.incidents.get(key)).is_only_declared else counts[key].firing
+        said = {"firing": firing, "summary": "" if summary.rstrip(".") in row.title else summary}
         found.append(row.model_copy(update=said | await _match(unit, row, search)))
     return tuple(found)
 

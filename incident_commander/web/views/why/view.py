@@ -38,7 +38,9 @@ def build_why_view(data: IncidentData, rule: QuorumRule) -> OpsView:
         cause=story.cause,
         fix=story.fix,
         picture=picture,
-        evidence_note=summarise_evidence_part(evidence, sum(data.counts.values())),
+        evidence_note=summarise_evidence_part(
+            evidence, 0 if record.incident.is_only_declared else sum(data.counts.values())
+        ),
         model_note=_summarise_model_part(record),
         votes=votes,
         without_vote="" if votes else build_vote(record).reason or "The agents have not voted on a fix.",

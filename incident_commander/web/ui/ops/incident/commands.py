@@ -224,7 +224,8 @@ async def _reopen(operations: Operations, key: IncidentId, entitlement: Entitlem
     incident, was_merged = await reopen_incident(operations.manual, operations.intake, entitlement, key, by, reason)
     async with operations.database.read() as unit:
         is_firing = await unit.alerts.any_firing(key)
-    paging = "" if is_firing else " No alert is firing, so nobody is paged, and it is acknowledged in your name."
+    unpaged = "Nobody is paged" if incident.is_only_declared else "No alert is firing, so nobody is paged"
+    paging = "" if is_firing else f" {unpaged}, and it is acknowledged in your name."
     if was_merged:
         return Done(f"Undid the merge. “{incident.title}” is a separate incident again.{paging}")
     return Done(f"Reopened.{paging}", {"do": "close", "closure": "", **_WITHOUT_REASON})

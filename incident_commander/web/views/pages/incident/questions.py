@@ -218,7 +218,10 @@ def _alert_states(data: IncidentData) -> Iterator[str]:
     for alert in index_latest_alerts(data.alerts).values():
         on_service = f" on {alert.service}" if alert.service else ""
         summary = text.format_as_one_line(alert.annotations.get("summary", ""))
-        yield f"The alert {alert.name}{on_service} is {alert.status}. {summary}".strip()
+        if alert.is_declared:
+            yield f"A person reported the problem “{alert.name}”{on_service}. {summary}".strip()
+        else:
+            yield f"The alert {alert.name}{on_service} is {alert.status}. {summary}".strip()
 
 
 def _predictions(record: IncidentRecord) -> Iterator[str]:

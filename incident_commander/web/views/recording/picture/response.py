@@ -24,12 +24,13 @@ def build_alert_node(record: IncidentRecord) -> AlertNode:
     alert = Alert.model_validate(stored) if stored else None
     summary = alert.annotations.get("summary", "") if alert else ""
     others = len(grouped) - 1
+    noun = "declaration" if record.incident.is_only_declared else "related alert"
     return AlertNode(
         id="alert",
         label=text.format_as_label(alert.severity) if alert else "",
         title=text.format_as_one_line(summary, MAX_ALERT_CHARACTERS)
         or text.format_as_one_line(record.incident.title, MAX_ALERT_CHARACTERS),
-        notes=(f"{text.format_count(others, 'related alert')} followed.",) if others > 0 else (),
+        notes=(f"{text.format_count(others, noun)} followed.",) if others > 0 else (),
         tone="bad",
         tab="reasoning",
         anchor="step-alerts",
