@@ -231,6 +231,15 @@ class IncidentReading:
         """Whether an alerting service has a symptom that began within the telemetry."""
         return any(symptom.source in self.alerted for symptom in self.symptoms)
 
+    def list_blamable_if_steady(self, service: ServiceName) -> list[MetricSeries]:
+        """Return the series of a service that can show the cause even if they have not changed.
+
+        What did not change with the symptoms does not explain them, unless it is what the service's alert reports.
+        """
+        watched = {metric for alert in self.telemetry.alerts if alert.service == service for metric in alert.metrics}
+        measured = self.series.get(service, ())
+        return [series for series in measured if not self.has_new_symptoms or series.metric in watched]
+
     @cached_property
     def onset(self) -> float:
         """When the problem began, according to the alerts' metrics, or else other metrics, or else the first alert."""

@@ -50,8 +50,7 @@ def _strained_resources(service: ServiceName, reading: IncidentReading) -> Itera
             yield meaning.resource
         if meaning.kind == "cache" and (owner == service or owner in cache_users):
             yield "misses"
-    if not reading.has_new_symptoms:  # What did not change with the symptoms does not explain them.
-        yield from filter(None, map(find_nearly_exhausted_resource, reading.series.get(service, ())))
+    yield from filter(None, map(find_nearly_exhausted_resource, reading.list_blamable_if_steady(service)))
 
 
 def _reported_changes(service: ServiceName, reading: IncidentReading) -> Iterator[str]:

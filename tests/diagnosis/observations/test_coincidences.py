@@ -63,6 +63,13 @@ def test_a_cpu_that_was_always_busy_does_not_explain_new_symptoms(latency_ms, is
     assert ("overload" in [hypothesis.fault for hypothesis in found.hypotheses]) == is_blamed
 
 
+def test_a_busy_cpu_explains_new_symptoms_if_the_alert_reports_it():
+    busy = series("worker", "cpu_utilization", "percent", 98, 98)
+    metrics = (busy, series("worker", "latency_p99_ms", "ms", 100, 4000))
+    found = analyse(AlertSignal("Busy", "worker", ALERT, metrics=("cpu_utilization",)), metrics=metrics)
+    assert "overload" in [hypothesis.fault for hypothesis in found.hypotheses]
+
+
 def time_out_scrapes(service, *instances):
     ups = [series(service, "up", "", 1, number > 0, instance) for number, instance in enumerate(instances)]
     return (*ups, series(service, "scrape_duration_seconds", "seconds", 0.01, 10, instances[0]))

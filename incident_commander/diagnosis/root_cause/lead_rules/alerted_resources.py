@@ -142,11 +142,9 @@ def always_full(reading: IncidentReading) -> Iterator[Lead]:
 
     Memory is excluded, because caches and heaps fill it by design.
     """
-    if reading.has_new_symptoms:
-        return  # What did not change with the symptoms does not explain them.
     changed = {d.series for d in reading.harmful}
     for service in reading.alerting:
-        for series in reading.series.get(service, ()):
+        for series in reading.list_blamable_if_steady(service):
             if series not in changed and (lead := _always_full_lead(series)):
                 yield lead
 

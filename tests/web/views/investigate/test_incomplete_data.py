@@ -79,7 +79,8 @@ def test_the_top_line_counts_the_changed_rows_including_the_slight_changes():
         "6 metrics, 2 log patterns and 1 finding, with the clearest changes in db, web and cache."
     )
     assert tab(SUMMARY.updated({"items": (SUMMARY.item("errors"), *slight)})).overview.abnormal == (
-        "A problem was reported for web, but no other metric or log pattern stands out. There are slight changes in 4 metrics."
+        "A problem was reported for web, but no other metric or log pattern stands out. "
+        "There are slight changes in 4 metrics."
     )
 
 
