@@ -13,7 +13,6 @@ from .stored import Device, PersonalAddress, PersonalValues
 from .templates import select_paging_templates
 
 AccountChange = Literal["invite", "revoke"]
-_LINKS_REMAIN = "Until you remove the person there, the links in their pages can still show and acknowledge incidents."
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +74,7 @@ def _after_invitation(account: str, devices: list[str], unreachable: str) -> Cha
 
 
 def _after_revocation(account: str, unreachable: str) -> ChannelLoss:
-    advice = f"Replace them in the schedules and routes on the On call page. {_LINKS_REMAIN}"
+    advice = "Replace them in the schedules and routes on the On call page."
     return ChannelLoss(
         f"Revoking access deletes the channels of {account}, so pages will no longer reach {unreachable}. {advice}",
         f"The channels of {account} were deleted, so pages no longer reach {unreachable}. {advice}",
@@ -83,5 +82,8 @@ def _after_revocation(account: str, unreachable: str) -> ChannelLoss:
 
 
 def _still_in_routes(person: str) -> ChannelLoss:
-    warning = f"A revocation does not stop the pages to the channels of {person} on the On call page. {_LINKS_REMAIN}"
+    warning = (
+        f"A revocation does not stop the pages to the channels of {person}, but they can no longer acknowledge them. "
+        "Replace them in the schedules and routes on the On call page."
+    )
     return ChannelLoss(warning, warning)

@@ -73,10 +73,10 @@ async def test_somebody_who_keeps_a_channel_is_not_reported_as_unreachable(team)
     assert "pages no longer reach ana" in (await team.operator.delete("/api/people/Ana")).json()["warnings"][0]
 
 
-async def test_a_revocation_says_that_links_work_for_as_long_as_the_routes_list_the_person(team):
+async def test_a_revocation_warns_only_about_a_person_whom_the_routes_list(team):
     await team.member("responder", "Cy")
     (warning,) = (await team.operator.delete("/api/people/Ana")).json()["warnings"]
-    assert "the links in their pages can still show and acknowledge incidents" in warning
+    assert "Replace them in the schedules and routes" in warning
     assert "warnings" not in (await team.operator.delete("/api/people/Cy")).json()
 
 
