@@ -136,6 +136,33 @@ async def test_another_rule_pages_again_if_the_escalation_has_no_step_left(tmp_p
         assert await list_pages(shop, 5) == ["ben"]
 
 
+@pytest.mark.parametrize(
+    ("quiet_seconds", "is_acknowledged", "paged"), [(599, False, []), (600, False, ["ana"]), (5, True, ["ana"])]
+)
+async def test_without_repeats_a_second_recurrence_pages_only_after_an_announced_end_or_an_acknowledgement(
+    tmp_path, quiet_seconds, is_acknowledged, paged
+):
+    async with team(tmp_path, route(keys='notify = "ana"\nrepeat = false')) as shop:
+        await shop.fire("A")
+        assert await recur_as(shop, "A", "A") == ["ana: CRITICAL, closed", "ana: CRITICAL, back, needs you"]
+        if is_acknowledged:
+            await shop.acknowledge("A")
+        await shop.resolve("A")
+        await shop.wait(quiet_seconds)
+        assert names(await shop.fire("A") + await shop.wait(3600)) == paged
+        assert shop.attempts[-1].message.subject.startswith("CRITICAL, back, needs you")
+
+
+async def test_a_second_recurrence_pages_the_fallback_if_the_page_about_the_first_one_failed(tmp_path):
+    async with team(tmp_path, route(keys='notify = "ana"\nrepeat = false')) as shop:
+        await shop.fire("A")
+        await shop.resolve("A")
+        shop.down = {"ana"}
+        assert await shop.fire("A") == await shop.resolve("A") == await shop.wait(30) == []
+        shop.down = set()
+        assert "ben" in names(await shop.fire("A"))
+
+
 @pytest.mark.parametrize(("exact_times", "pages"), [("false", ["ben", "ana", "ben"]), ("true", ["ben", "", ""])])
 async def test_the_steps_repeat_after_the_first_one_has_closed_unless_times_are_exact(tmp_path, exact_times, pages):
     async with team(tmp_path, f"{CLOSING_SOON}exact_times = {exact_times}") as shop:
