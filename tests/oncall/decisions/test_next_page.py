@@ -6,6 +6,7 @@ import pytest
 
 from incident_commander.oncall.predictions.explaining import simulate_alert_paging
 from incident_commander.oncall.predictions.upcoming import UpcomingPage, predict_next_page
+from incident_commander.oncall.trial_mode.switch import TrialModeSwitch
 
 from ..team import MONDAY_NOON, team
 from .test_step_options import names, route
@@ -180,6 +181,24 @@ async def test_paging_resumes_after_hours_only_if_it_had_begun(tmp_path, pause, 
         await shop.wait(60)
         shop.start()
         assert await list_pages(shop, 29, 5) == pages
+
+
+@pytest.mark.parametrize("pause", ["trial", "silence"])
+@pytest.mark.parametrize("has_paged", [False, True])
+async def test_an_alert_that_began_while_paging_was_off_waits_for_the_hours(tmp_path, pause, has_paged):
+    async with team(tmp_path, CLOSING_SOON) as shop:
+        if has_paged:
+            await shop.fire("Errors")
+        if pause == "trial":
+            await TrialModeSwitch(shop.database, shop.notifications).turn_on(timedelta(minutes=30), "cy")
+            await shop.settle()
+        else:
+            await shop.silence(30, services=("checkout",))
+        assert await shop.fire("Errors") == []
+        assert await list_pages(shop, 30) == ["ana" if has_paged else ""]
+        if not has_paged:
+            next_opening = MONDAY_NOON + timedelta(days=7, hours=-4)
+            assert names(await shop.wait((next_opening - shop.now).total_seconds())) == ["ana"]
 
 
 @pytest.mark.parametrize("is_acknowledged", [False, True])
