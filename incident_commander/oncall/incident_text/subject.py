@@ -77,8 +77,7 @@ def format_incident_subject(
     if (phase, story.fix.state) == ("acting", "undoing"):
         state = "the fix is being undone"
     state = _name_persons_response(record, phase, is_firing=is_firing) or state
-    changes = _CHANGES_OF_DECLARATIONS if paged_for and paged_for.is_declared else _CHANGES
-    state = "now part of another incident" if is_merged else _state_after(change, record, state, changes)
+    state = "now part of another incident" if is_merged else _state_after(change, record, state, paged_for)
     if setback := find_reported_setback(change, record):
         title = get_setback_title(setback)
         state = f"{title}, {state}" if state and phase not in ENDED else title
@@ -123,8 +122,9 @@ def _name_persons_response(record: IncidentRecord, phase: Phase, *, is_firing: b
     return "acknowledged" if record.incident.taken_by and phase == "needs_person" else ""
 
 
-def _state_after(change: Change, record: IncidentRecord, state: str, changes: dict[Change, str]) -> str:
+def _state_after(change: Change, record: IncidentRecord, state: str, paged_for: Condition | None) -> str:
     """Return the words with which a subject reports a change, given those for the incident's state."""
+    changes = _CHANGES_OF_DECLARATIONS if paged_for and paged_for.is_declared else _CHANGES
     if change in ("more_alerts", "new_alert", "holder_unreachable", "already_resolved"):
         asks = state if determine_incident_phase(record) == "needs_approval" else ""
         return ", ".join(filter(None, (changes[change], asks)))

@@ -143,12 +143,8 @@ def _state_of(service: str, data: IncidentData) -> str:
         return text.join_sentences(
             f"{describe_failing_service(found.place, ended=is_over)}.", describe_missing_data(found)
         )
-    firing = sum(count for (_, of, status), count in data.counts.items() if (of, status) == (service, "firing"))
-    firing -= sum(alert.is_declared and (alert.service, alert.status) == (service, "firing") for alert in data.alerts)
-    if firing:
-        return f"{service} has {text.format_count(firing, 'firing alert')}."
-    if any(alert.is_declared and alert.service == service for alert in data.alerts):
-        return f"A person declared this incident for {service}."
+    if reported := _describe_alerts(service, data):
+        return reported
     changed: tuple[Anomaly | ChangedMetric, ...] = (*record.anomalies, *(found.also_changed if found else ()))
     if abnormal := dict.fromkeys(text.format_metric_name(each.metric) for each in changed if each.service == service):
         return f"These metrics of {service} were abnormal: {text.join_with_and(tuple(abnormal)[:3])}."
@@ -156,6 +152,16 @@ def _state_of(service: str, data: IncidentData) -> str:
         return f"{service} {'was' if is_over else 'is'} affected by this incident."
     notes = [each for each in found.side_notes if each.service == service] if found else []
     return f"{service} has a problem that does not explain this incident: {notes[0].what}" if notes else ""
+
+
+def _describe_alerts(service: str, data: IncidentData) -> str:
+    firing = sum(count for (_, of, status), count in data.counts.items() if (of, status) == (service, "firing"))
+    firing -= sum(alert.is_declared and (alert.service, alert.status) == (service, "firing") for alert in data.alerts)
+    if firing:
+        return f"{service} has {text.format_count(firing, 'firing alert')}."
+    if any(alert.is_declared and alert.service == service for alert in data.alerts):
+        return f"A person declared this incident for {service}."
+    return ""
 
 
 def _cause(found: Diagnosis, data: IncidentData) -> str:
