@@ -9,7 +9,7 @@ from typing import Literal
 
 from incident_commander.core.access import Operator
 from incident_commander.core.base import Digest, IncidentId
-from incident_commander.core.event import NewEvent
+from incident_commander.core.event import Event, NewEvent
 from incident_commander.core.fixes.approval_options import (
     ApprovalOption,
     find_agents_option,
@@ -90,24 +90,35 @@ def find_earlier_approval(
 ) -> ApprovalAnswer | None:
     """Return an unexpired approval from this incident that covers the plan or its class of actions, or None.
 
-    The approval of a plan is used up when its action is requested. It then covers only its class, if it had that scope.
+    The approval of a plan is used up when a fix is requested. It then covers only its class, if it had that scope.
+    An approval covers nothing once its fix could not start, because people are told that and no longer expect the fix.
 
     Args:
         run_key: The idempotency key of the run that needs the approval. An interrupted run keeps its own approval.
     """
-    requested: set[object] = set()
-    for event in reversed(record.of_kind("approval.answered", "action.requested")):
-        if event.kind == "action.requested":
-            if get_first_key(str(event.payload["idempotency_key"])) != run_key:
-                requested.add(event.payload["plan"])
+    is_used = False
+    is_stopped = False
+    for event in reversed(record.events):
+        if _reports_refusal(event):
+            return None
+        if event.kind == "incident.status_changed":
+            is_stopped |= event.payload["to"] not in ("open", "awaiting_approval")
+        elif event.kind == "action.requested":
+            is_stopped = False  # The fix had started before the incident was escalated or ended.
+            is_used |= get_first_key(str(event.payload["idempotency_key"])) != run_key
+        if event.kind != "approval.answered" or is_stopped:
             continue
         answer = ApprovalAnswer.model_validate(event.payload)
-        if answer.plan in requested:
+        if is_used:
             answer = answer.updated({"plan": None})
         expired = answer.expires_at is not None and now >= answer.expires_at
         if answer.answer == "approved" and not expired and covers_plan(answer, plan):
             return answer
     return None
+
+
+def _reports_refusal(event: Event) -> bool:
+    return event.kind == "action.refused" or event.payload.get("setback") == "not_started"
 
 
 class NotAwaiting(Exception):

@@ -5,10 +5,12 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.core.fixes.setbacks import find_last_setback
+from incident_commander.core.ports import ActionFailed
+from incident_commander.core.story import build_story
 from incident_commander.core.texts.proposal_texts import NO_LONGER_REVERSIBLE
 from incident_commander.incidents.fixing.approvals import NotAwaiting
 from incident_commander.incidents.stage_context import open_context
-from tests.fixes.consensus.ballot_box import INCIDENT
+from tests.fixes.consensus.ballot_box import INCIDENT, NOW
 
 from ..model.test_proposals import desk
 from .test_changed_setup import approve_agents_fix, use_webhook
@@ -16,9 +18,15 @@ from .test_changed_setup import approve_agents_fix, use_webhook
 __all__ = ["desk"]
 
 
+async def run_authorise(desk, round):
+    context = await open_context(desk.world.database, desk.world, await desk.world.record(), "authorise", round=round)
+    following = await desk.stages.authorise(context)
+    await context.finish(following)
+    return following
+
+
 async def ask_again(desk):
-    context = await open_context(desk.world.database, desk.world, await desk.world.record(), "authorise", round=2)
-    await context.finish(await desk.stages.authorise(context))
+    await run_authorise(desk, round=2)
     return await desk.pending()
 
 
@@ -45,3 +53,22 @@ async def test_a_repeated_approval_names_the_person_whose_approval_counts(desk):
     asked = await desk.agents_ask()
     await desk.answer(asked)
     assert (await desk.approvals.answer(INCIDENT, asked.plan, "approved", "Ben", "")).by == "Ada"
+
+
+@pytest.mark.parametrize("scope", ["plan", "class"])
+@pytest.mark.parametrize("obstacle", ["no data", "no answer", "denial"])
+async def test_a_fix_that_could_not_start_needs_a_new_approval(desk, obstacle, scope):
+    world = desk.world
+    world.clock.at = NOW
+    await desk.answer(await desk.agents_ask(), scope=scope)
+    await desk.agents_hear()
+    world.gauges.gone, world.hands.actions = obstacle == "no data", [ActionFailed("the host is unreachable")]
+    if obstacle == "denial":  # as after a repeated vote
+        desk.policy("deny")
+        await run_authorise(desk, round=3)
+    else:
+        await world.run("execute")
+    assert "could not start" in build_story(await world.record()).fix.model_dump_json()
+
+    desk.policy("allow")
+    assert await run_authorise(desk, round=2) == "ask"
