@@ -115,7 +115,8 @@ class FilePolicy(Value):
         granted = self._granted(strictest, [*speaking, *self._keep_default_approvers(spoken)], window)
         for other in action.other_services:
             rules = self._list_rules_for_touched(incident, action, other, circumstances)
-            granted = self._restrict_for_touched(granted, other, rules)
+            lists = self._list_approvers_for_touched(incident, action, other, circumstances)
+            granted = self._restrict_for_touched(granted, other, rules, lists)
         if granted.decision == "allow" and (original := self._not_allowed_before(incident, action, circumstances)):
             reason = (
                 f"The rule {strictest.id!r} allows this action on {action.listed_target}, but only discovery says that "
@@ -136,9 +137,7 @@ class FilePolicy(Value):
         self, incident: Incident, action: Action, other: TouchedService, circumstances: Circumstances
     ) -> list[Rule]:
         """Return the rules for the same action on a touched service, and those that deny a restart which it may get."""
-        steps = (HostStep(host=other.host, unit=other.unit),) if other.host else ()
-        same = Action(name=action.name, target=other.service, hosts=steps)
-        restart = same.updated({"name": "restart"})
+        same, restart = _build_action_on(other, action.name), _build_action_on(other, "restart")
         asked = [(rule, same) for rule in self.rules]
         asked += ((rule, restart) for rule in self.rules if rule.decision == "deny" and other.is_restarted)
         spoken = ((rule, rule.speaks_of(incident, effect, circumstances)) for rule, effect in asked)
@@ -147,8 +146,28 @@ class FilePolicy(Value):
         levels = {self.find_level(place, action.name) for place in places}
         return rules + [_build_table_rule(action.name, level) for level in levels if level]  # Off only asks a person.
 
+    def _list_approvers_for_touched(
+        self, incident: Incident, action: Action, other: TouchedService, circumstances: Circumstances
+    ) -> list[tuple[str, ...]]:
+        """Return the lists of a touched service that an approver must be on. The closest match to the fix decides.
+
+        The service needs no rule that allows the fix, so its lists for other actions and hours must count too.
+        """
+        naming = [(rule, rule.approvers) for rule in self.rules if rule.approvers]
+        for name in (action.name, "restart") if other.is_restarted else (action.name,):
+            effect = _build_action_on(other, name)
+            lists = [names for rule, names in naming if rule.speaks_of(incident, effect, circumstances) is not False]
+            if lists:
+                return lists
+        on_any_list: list[str] = []
+        for rule, names in naming:
+            is_selective = rule.services != ("*",) or rule.kinds or rule.tiers or action.name in rule.actions
+            if is_selective and rule.covers(incident, _build_action_on(other, rule.actions[0]), circumstances):
+                on_any_list += names
+        return [tuple(on_any_list) or self.approvers or ()]
+
     def _restrict_for_touched(
-        self, granted: Authorisation, other: TouchedService, rules: Sequence[Rule]
+        self, granted: Authorisation, other: TouchedService, rules: Sequence[Rule], its_lists: Sequence[tuple[str, ...]]
     ) -> Authorisation:
         """Apply the rules of a touched service. It needs no permission, but without one a person must approve."""
         if granted.decision == "deny":
@@ -156,7 +175,7 @@ class FilePolicy(Value):
         if denying := next((rule for rule in rules if rule.decision == "deny"), None):
             forbids = f"The rule {denying.id!r} in the policy {self.name!r} forbids that."
             return _build_denial(denying.id, f"{other.warning} {forbids}")
-        lists = [set(names) for names in (granted.approvers, *(rule.approvers for rule in rules)) if names]
+        lists = [set(names) for names in (granted.approvers, *its_lists) if names]
         approvers = sorted(set.intersection(*lists)) if lists else []
         if lists and not approvers:
             return _build_denial(
@@ -274,6 +293,11 @@ class DenyAll:
             return _NOTHING
         reason = f"Under Allowed fixes, this fix is Off for {plan.action.listed_target}. No fix has been allowed yet."
         return _build_denial(NO_POLICY_RULE, reason)
+
+
+def _build_action_on(other: TouchedService, name: ActionName) -> Action:
+    steps = (HostStep(host=other.host, unit=other.unit),) if other.host else ()
+    return Action(name=name, target=other.service, hosts=steps)
 
 
 def _build_table_rule(action: ActionName, level: FixLevel) -> Rule:

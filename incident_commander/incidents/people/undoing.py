@@ -10,7 +10,7 @@ from incident_commander.core.texts.wording import add_full_stop, join_with_and
 from incident_commander.fixes.policy.kill_switch import describe_kill_switch_block, read_kill_switch
 
 from ..fixing.other_fixes import list_fixes_in_progress
-from ..stage_context import read_incident_record
+from ..stage_context import load_record, read_incident_record
 from .orders import Orders
 from .requests import UndoAsked
 
@@ -23,6 +23,7 @@ async def request_undo(orders: Orders, incident_id: IncidentId, by: str, asked: 
         NotPossible: The fix has no undo on offer, the person may not approve it, or nothing may run now.
     """
     now = orders.database.now()
+    present_approvers = await _read_present_approvers(orders, incident_id)
     async with orders.database.write(urgent=True) as unit:
         incident = await require_real_incident(unit, incident_id)
         record = await read_incident_record(unit, incident_id)
@@ -37,8 +38,10 @@ async def request_undo(orders: Orders, incident_id: IncidentId, by: str, asked: 
             raise NotPossible("this fix has no undo on its target, or its undo has already run")
         if not run.may_be_undone:
             raise NotPossible("this fix has passed its verification or is no longer in place, so it cannot be undone")
-        if (decided := run.before.authorisation) and decided.approvers and by not in decided.approvers:
-            raise NotPossible(f"the policy lets only {join_with_and(decided.approvers)} decide about this fix")
+        decided = run.before.authorisation
+        approvers = present_approvers or (decided.approvers if decided else ())
+        if approvers and by not in approvers:
+            raise NotPossible(f"the policy lets only {join_with_and(approvers)} decide about this fix")
         if stopped := describe_kill_switch_block(await read_kill_switch(unit)):
             raise NotPossible(f"{stopped}, so no fix can be undone")
         reopened = incident.reopened(held_open=True)
@@ -51,3 +54,14 @@ async def request_undo(orders: Orders, incident_id: IncidentId, by: str, asked: 
     if incident.status == "awaiting_approval":
         await orders.answer(incident_id, ApprovalAnswer(answer="expired", by=by, reason=reason, answered_at=now))
     return reopened
+
+
+async def _read_present_approvers(orders: Orders, incident_id: IncidentId) -> tuple[str, ...]:
+    """Return who may approve the last fix now. It is empty if the policy names nobody, or would refuse the fix."""
+    record = await load_record(orders.database, incident_id)
+    if (run := find_last_run(record)) is None:
+        return ()
+    environment = await orders.environments.environment(None)
+    is_written = run.plan.written_fix is not None
+    decided = await orders.gate.decide(record.incident, run.plan, environment, ordered=True, proposed=is_written)
+    return decided.approvers

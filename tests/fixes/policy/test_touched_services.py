@@ -118,6 +118,37 @@ def test_only_somebody_who_may_approve_for_both_services_approves():
     assert decide(plan, theirs, approvers=["Ada"]).decision == "deny"
 
 
+@pytest.mark.parametrize("also_allows", [(), ("restore_release",)])
+@pytest.mark.parametrize(
+    "theirs",
+    [
+        rule("needs_approval", "restart", approvers=["Ben"]),
+        rule("needs_approval", "rollback", "payd", approvers=["Ben"]),
+        rule("allow", "restore_release", approvers=["Ben"], verdicts=["likely"], hours=["Mon 00:00-00:01 UTC"]),
+        rule("allow", "restore_release", approvers=["Ben"], tiers=[1]),
+    ],
+)
+def test_the_approvers_of_a_touched_service_apply_although_its_rule_does_not_allow_this_fix(theirs, also_allows):
+    decided = decide(order(shared_release(also_allows=also_allows)), theirs)
+    assert (decided.decision, decided.approvers) == ("needs_approval", ("Ben",))
+
+
+def test_the_approvers_for_a_restart_apply_to_a_service_that_the_fix_restarts():
+    scaling = rule("needs_approval", "scale_out", approvers=["Cho"]).updated({"id": "scaling"})
+    theirs = rule("needs_approval", "restart", approvers=["Ben"])
+    assert decide(order(shared_release()), scaling, theirs).approvers == ("Ben",)
+    assert decide(order(shared_release(also_allows=())), scaling, theirs).approvers == ("Ben", "Cho")
+
+
+def test_the_default_approvers_apply_to_a_touched_service_without_a_list():
+    ours = rule("needs_approval", "restore_release", "app", approvers=["Ada", "Ben"])
+    assert decide(order(shared_release()), ours, approvers=["Ben", "Cho"]).approvers == ("Ben",)
+
+
+def test_a_list_for_another_action_on_all_services_does_not_apply():
+    assert decide(order(shared_release()), rule("needs_approval", "failover", "*", approvers=["Ben"])).approvers == ()
+
+
 def test_an_aws_resource_that_is_listed_for_two_services_touches_both():
     groups = {"orders": "web", "payments": "web", "search": "search"}
     resources = [

@@ -12,6 +12,7 @@ from incident_commander.core.ports import ActionFailed
 from incident_commander.core.store.manual_changes import NotPossible
 from incident_commander.incidents.people.requests import OrderAsked
 from incident_commander.incidents.stage_context import open_context
+from tests.fixes.sites import says
 
 from ..scripted import GUARD
 from .night import ERRORS, LATENCY, open_night
@@ -239,3 +240,11 @@ async def test_people_hear_that_an_ordered_fix_never_started(night, obstacle):
     (page,) = await night._respond((), "deliberate", "authorise", *(["execute"] if obstacle != "kill switch" else []))
     assert "failed" not in page.body
     assert (page.subject.startswith("CRITICAL, the fix failed to start"), night.is_fixed) == (True, False)
+
+
+async def test_the_present_list_of_approvers_applies_to_an_undo(tmp_path, monkeypatch):
+    async with open_night(tmp_path) as night:
+        await night.apply((20, "metrics stop"))
+        monkeypatch.setattr("tests.incidents.scripted.says", lambda _: says("needs_approval", approvers=["ben"]))
+        with pytest.raises(NotPossible, match="only ben"):
+            await night.undo()
