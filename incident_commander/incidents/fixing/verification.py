@@ -40,6 +40,10 @@ ALERTS_CLEAR_WITHIN = timedelta(minutes=15)
 
 Alerts clear with a delay, because alert rules evaluate past data and senders batch their notifications.
 """
+_INTERRUPTED = FixVerdict(
+    result="unknown",
+    reason="The fix could not be verified, because another fix was ordered before its result was clear.",
+)
 _WITHOUT_DATA = "checks without data"
 """The input of the agent's run that counts the undecided checks whose data could not be read."""
 
@@ -71,6 +75,14 @@ async def register_checks(context: StageContext, plan: Plan) -> str:
         return f"{check_subject(promised)} has already recovered."
     await note_registered_checks(context, plan, registered)
     return ""
+
+
+def has_passed_checks(record: IncidentRecord) -> bool:
+    """Return whether the newest fix is still being verified, although all checks that decide about it are met."""
+    fix = record.newest_fix
+    met = {outcome.check for outcome in fix.check_outcomes if outcome.met}
+    is_watched = record.incident.stage == "verify" and fix.latest("rollback.requested") is None
+    return is_watched and all(check in met for check in record.checks if is_decisive(check, record.checks))
 
 
 def find_start_of_missing_data(record: IncidentRecord) -> datetime | None:
@@ -134,8 +146,32 @@ class FixWatch:
         if verdict is None or verdict.result != "passed" or self._context.incident.risk is not None:
             return verdict
         self._passed_at = self._passed_at or now
-        is_waiting = is_in_doubt or self._new_alerts.has_suspect or any(alert.status == "firing" for alert in alerts)
-        return None if is_waiting and now - self._passed_at < ALERTS_CLEAR_WITHIN else verdict
+        if now - self._passed_at >= ALERTS_CLEAR_WITHIN:
+            return verdict
+        is_in_doubt = is_in_doubt or self._new_alerts.has_suspect
+        return await self._confirm_pass(verdict, alerts, self._passed_at, now, is_in_doubt=is_in_doubt)
+
+    async def _confirm_pass(
+        self, passed: FixVerdict, alerts: Sequence[Alert], passed_at: datetime, now: datetime, *, is_in_doubt: bool
+    ) -> FixVerdict | None:
+        """Return None while a fix that has passed waits for its alerts, or for a doubt to be settled.
+
+        Nothing else can happen in the incident meanwhile, so an order or a new problem ends the wait.
+        """
+        context, firing = self._context, [alert for alert in alerts if alert.status == "firing"]
+        if not firing and not is_in_doubt:
+            return passed
+        if not context.incident.traits.followed_up:
+            return None
+        await context.flush()  # This also loads what people have done meanwhile.
+        if context.record.waiting_order(now):
+            return _INTERRUPTED if is_in_doubt else passed
+        # An alert about the old problem can begin late, but it then clears soon.
+        starts = (alert.starts_at for alert in firing if alert.starts_at > self._receipt.completed_at)
+        has_new_alert = any(now - max(start, passed_at) >= SETTLING_TIME for start in starts)
+        request = context.record.latest("investigation.requested")
+        is_requested = request is not None and request.actor != "response" and request.recorded_at >= passed_at
+        return passed if (has_new_alert or is_requested) and not is_in_doubt else None
 
     async def _list_alerts_to_end(self) -> list[Alert]:
         """Return the incident's alerts, without those that had ended before the fix began."""

@@ -40,6 +40,7 @@ from incident_commander.fixes.policy.known_limits import is_irreversible_here
 from ..collecting.file_diffs import store_file_diffs
 from ..collecting.observe import collect_telemetry, find_wave_start
 from ..fixing.authorisation import explain_policy_refusal
+from ..fixing.verification import has_passed_checks
 from .requests import OrderAsked
 
 ORDER_LIFE = timedelta(minutes=10)
@@ -237,10 +238,14 @@ def explain_order_refusal(decided: Authorisation, order: Order) -> str:
 
 
 async def require_idle_record(unit: Unit, incident_id: IncidentId, now: datetime) -> IncidentRecord:
-    """Return the record of an open incident, checking that no action is ordered, running or being verified."""
+    """Return the record of an open incident, checking that no action is ordered, running or being verified.
+
+    A fix that has passed its checks only waits for its alerts to clear, so it gives way to an order.
+    """
     record = IncidentRecord(
         await require_open_real_incident(unit, incident_id), await unit.ledger.of_incident(incident_id)
     )
-    if record.is_acting(now):
+    gives_way = has_passed_checks(record) and not (record.waiting_order(now) or record.waiting_undo)
+    if record.is_acting(now) and not gives_way:
         raise NotPossible("another action is pending, running or being verified; wait for its result")
     return record

@@ -158,8 +158,11 @@ async def _accept_fix(context: StageContext, plan: Plan) -> None:
     elif has_ended_alerts:
         reason = "The checks passed. A person declared this incident, so it stays open until somebody resolves it."
         await context.set_status("escalated", reason)
-    elif not await context.has_ended():
-        await report_fix_setback(context, "unverified", "The checks passed, but alerts are still firing.")
+    elif not await context.has_ended() and not context.record.waiting_order(await context.environment.clock.now()):
+        reason = "The checks passed, but alerts are still firing."
+        await report_fix_setback(context, "unverified", reason)
+        if context.environment.traits.followed_up:
+            await context.note("investigation.requested", "response", {"reason": reason})
 
 
 async def _refuse_to_start(context: StageContext, reason: str) -> Next:
