@@ -97,12 +97,12 @@ def _once_for_each_reading(analyse: Callable[..., DiagnosisAnalysis]) -> Callabl
     """Cache the analysis by the identity of the observations, which cannot be hashed."""
     calls: list[tuple[Observations, tuple[object, ...], DiagnosisAnalysis]] = []
 
-    def cached(observations: Observations, *others: object) -> DiagnosisAnalysis:
+    def cached(observations: Observations, *others: object, **options: object) -> DiagnosisAnalysis:
         for earlier, earlier_others, analysis in calls:
-            if earlier is observations and earlier_others == others:
+            if earlier is observations and earlier_others == (others, options):
                 return analysis
-        analysis = analyse(observations, *others)
-        calls.append((observations, others, analysis))
+        analysis = analyse(observations, *others, **options)
+        calls.append((observations, (others, options), analysis))
         return analysis
 
     return cached
