@@ -14,6 +14,7 @@ from incident_commander.fixes.catalogue import load_catalogue
 from .actions.roles import build_cluster_roles, find_denied_patches, format_manifest
 from .client.clusters_file import ClustersError, ClusterSettings, load_clusters
 from .client.errors import KubeError
+from .connecting.service_account import parse_token_account
 
 _MAX_NAMES = 12
 
@@ -47,7 +48,8 @@ async def check_cluster_actions(path: FileSource) -> tuple[HealthRow, ...]:
 def print_roles(settings: Settings, cluster: str, service_account: str) -> None:
     """Print the roles and bindings for `kubectl apply`.
 
-    Without a clusters file, print roles that can read everything.
+    Without a clusters file, print roles that can read everything. If the cluster has a service account's token, as
+    after Setup, the roles are bound to that account by default.
     """
     file = settings.find_file("clusters")
     clusters = {"": ClusterSettings(in_cluster=True)} if file is None else load_clusters(file)
@@ -55,6 +57,8 @@ def print_roles(settings: Settings, cluster: str, service_account: str) -> None:
     if name not in clusters:
         known = ", ".join(clusters) or "it is not set"
         raise typer.BadParameter(f"choose a cluster from IC_KUBERNETES_FILE: {known}", param_hint="--cluster")
+    if not service_account and (token := clusters[name].token):
+        service_account = parse_token_account(token.get_secret_value())
     needed = file is not None and clusters[name].in_cluster
     if (needed or service_account) and not re.fullmatch(r"[a-z0-9-]+:[a-z0-9.-]+", service_account):
         raise typer.BadParameter("give the pod's account as NAMESPACE:NAME", param_hint="--service-account")

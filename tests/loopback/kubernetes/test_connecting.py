@@ -24,6 +24,7 @@ from incident_commander.platforms.kubernetes.actions.executor import KubernetesE
 from incident_commander.platforms.kubernetes.actions.roles import explain_denied_action
 from incident_commander.platforms.kubernetes.client.clusters_file import ClusterSettings, load_clusters
 from incident_commander.platforms.kubernetes.connecting import connector, service_account
+from incident_commander.platforms.kubernetes.doctor import print_roles
 from incident_commander.platforms.kubernetes.platform import PLATFORM
 from incident_commander.server.operating.parts import find_section_problem
 from incident_commander.telemetry.unconfigured import WallClock
@@ -94,9 +95,16 @@ def run(command: str, team: Team) -> str:
 def apply(step: connecting.ConnectionStep, team: Team) -> None:
     (team.folder / step.file_name).write_text(step.file_text)
     run(step.command, team)
-    for kind in ("clusterrolebindings", "clusterroles"):
-        path = f"/apis/rbac.authorization.k8s.io/v1/{kind}/incident-commander-read"
-        team.cleanup.callback(team.plane.http.delete, path)
+    for item in yaml.safe_load_all(step.file_text):
+        if item["kind"].startswith("ClusterRole"):
+            path = f"/apis/rbac.authorization.k8s.io/v1/{item['kind'].lower()}s/{item['metadata']['name']}"
+            team.cleanup.callback(team.plane.http.delete, path)
+
+
+def apply_printed_roles(form: Form, team: Team, capsys, account: str = "") -> None:
+    print_roles(form.context.settings, "", account)
+    roles = capsys.readouterr().out
+    apply(connecting.ConnectionStep(sentence="", command="kubectl apply -f r", file_name="r", file_text=roles), team)
 
 
 def make_certificate(folder: Path, options: str) -> None:
@@ -146,6 +154,28 @@ async def test_the_instructions_allow_a_fix_in_the_chosen_namespace_and_no_other
         with pytest.raises(ActionFailed, match="403"):
             await scale_out(bank)
     assert shop.get()["spec"]["replicas"] > bank.get()["spec"]["replicas"] == 2
+
+
+async def test_the_printed_roles_repair_a_cluster_and_never_cut_it_off(stranger: Team, capsys) -> None:
+    form, options = Form(), {"namespaces": stranger.namespace, "fixes": "on"}
+    manifest, printing = await PLATFORM.load_connector().build_instructions(form.context, options)
+    apply(manifest, stranger)
+    until(lambda: "token: ey" in run(printing.command, stranger), "the token")
+    stranger.account = "incident-commander-access:incident-commander"
+    until(lambda: stranger.may("patch", "deployments"), "the role to take effect")
+    await form.connect(**options, kubeconfig=run(printing.command, stranger))
+    denial = await explain_denied_action("production", form.cluster, CATALOGUE, "cordon", stranger.namespace)
+    form.document["clusters"]["production"]["actions"] = ["restart", "cordon", "change_object"]
+
+    apply_printed_roles(form, stranger, capsys)
+    until(lambda: stranger.may("patch", "nodes") and stranger.may("patch", "services"), "the new rights")
+    assert {row.state for row in await PLATFORM.load_connector().check(form.context.settings, "production")} == {"ok"}
+
+    apply_printed_roles(form, stranger, capsys, "other:account")
+    apply_printed_roles(Form(), stranger, capsys)  # These roles are for the group.
+    assert stranger.may("list", "pods")
+    assert stranger.may("patch", "deployments")
+    assert "Turn the fix on first" in denial
 
 
 async def test_the_saved_cluster_works_and_its_token_is_not_stored_in_clear_text(team: Team) -> None:

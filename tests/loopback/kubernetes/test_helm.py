@@ -138,7 +138,8 @@ def test_the_service_account_has_no_rights_but_those_that_doctor_prints(release,
         "-",
         text="\n".join(map(json.dumps, build_cluster_roles(team.cluster(**actions), CATALOGUE, team.account))),
     )
-    team.cleanup.callback(release.kubectl, "delete", "clusterrole,clusterrolebinding", "incident-commander-read")
+    role = "incident-commander-read"
+    team.cleanup.callback(release.kubectl, "delete", f"clusterrole/{role}", f"clusterrolebinding/{role}:{team.account}")
     until(lambda: team.may("patch", "deployments") and team.may("list", "nodes"), "the roles to take effect")
     status, output = run(
         capsys, "diagnose", "--cluster", "prod", "--json", IC_KUBERNETES_FILE=str(team.file(**actions))

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 import yaml  # type: ignore[import-untyped]
 
 from incident_commander.core.base import JsonObject
-from incident_commander.core.texts.wording import join_with_and
+from incident_commander.core.texts.wording import join_sentences, join_with_and
 from incident_commander.fixes.catalogue import Catalogue
 
 from ..client.client import Kube
@@ -83,9 +83,11 @@ async def explain_denied_action(
     asked = cluster.updated({"actions": (action,), "act_in": (namespace,)})
     if not (denied := await find_denied_patches(name, asked, catalogue)):
         return ""
-    return (
-        f"RBAC in the cluster {name} does not allow patching {join_with_and(denied)}. Apply the cluster's manifest "
-        f"from Setup again, or the roles that `incident-commander doctor --kubernetes --cluster {name}` prints."
+    return join_sentences(
+        f"RBAC in the cluster {name} does not allow patching {join_with_and(denied)}.",
+        "" if action in cluster.actions else "Turn the fix on first, so that the roles include this permission.",
+        f"Apply the roles that `incident-commander doctor --kubernetes --cluster {name}` prints, or connect the "
+        "cluster again in Setup and apply the new manifest.",
     )
 
 
@@ -96,6 +98,8 @@ def _build_roles_and_bindings(
     everywhere: frozenset[str],
     subject: JsonObject,
 ) -> Iterator[JsonObject]:
+    # Applying a binding replaces its subjects. Each subject has its own binding, so that no other one loses access.
+    binding_name = ":".join(str(part) for part in (name, subject.get("namespace"), subject["name"]) if part)
     for namespace in ("", *namespaces):
         resources = [each for each in verbs if bool(namespace) == bool(namespaces and each not in everywhere)]
         if not resources:
@@ -105,4 +109,5 @@ def _build_roles_and_bindings(
         head: JsonObject = {"apiVersion": f"{_RBAC}/v1", "kind": kind, "metadata": metadata}
         yield {**head, "rules": [build_rbac_rule(each, *verbs[each]) for each in resources]}
         role: JsonObject = {"apiGroup": _RBAC, "kind": kind, "name": name}
-        yield {**head, "kind": f"{kind}Binding", "roleRef": role, "subjects": [subject]}
+        binding: JsonObject = {"kind": f"{kind}Binding", "metadata": {**metadata, "name": binding_name}}
+        yield {**head, **binding, "roleRef": role, "subjects": [subject]}

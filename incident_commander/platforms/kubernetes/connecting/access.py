@@ -25,7 +25,7 @@ MAX_TEST_SECONDS = 60
 """The time limit for the whole test, because somebody is waiting for it."""
 MAX_NAMES = 6
 """How many names fit in a sentence."""
-_APPLY_AGAIN = "Apply the manifest for these namespaces, and test again."
+_APPLY_AGAIN = "Download a new manifest from the form that connects this cluster, apply it, and test again."
 _NAME_MISMATCHES = (62, 64)
 """OpenSSL's codes for a certificate that is for another host name or IP address."""
 

@@ -28,6 +28,12 @@ def parse_token_claims(token: str) -> TokenClaims:
         return TokenClaims()
 
 
+def parse_token_account(token: str) -> str:
+    """Return the service account of a token, as `namespace:name`, or an empty string for any other token."""
+    subject = parse_token_claims(token).sub
+    return subject.removeprefix(_ACCOUNT_PREFIX) if subject.startswith(_ACCOUNT_PREFIX) else ""
+
+
 def is_in_pod() -> bool:
     """Return whether this server runs inside a cluster."""
     return bool(os.environ.get("KUBERNETES_SERVICE_HOST"))
@@ -40,10 +46,10 @@ def has_pod_token() -> bool:
 
 def find_pod_account() -> str:
     """Return the service account of this server's pod, as `namespace:name`. Raises NotSaved if it has no token."""
-    subject = parse_token_claims(POD_TOKEN.read_text()).sub if has_pod_token() else ""
-    if not subject.startswith(_ACCOUNT_PREFIX):
+    account = parse_token_account(POD_TOKEN.read_text()) if has_pod_token() else ""
+    if not account:
         raise NotSaved(
             "This server's pod has no service account token. Set `serviceAccount.mountToken` in the Helm chart, or "
             "clear the checkbox for this server's own cluster and paste a kubeconfig."
         )
-    return subject.removeprefix(_ACCOUNT_PREFIX)
+    return account
