@@ -129,9 +129,9 @@ class FixInventory:
                 return  # Systems that were just loaded know no discovered resource, so they would refuse nothing.
             if time.monotonic() - self._checked_at.get(key, -math.inf) < MAX_PERMISSION_AGE_SECONDS:
                 return
-            self._checked_at[key] = time.monotonic()
             if any(blocker != self._denials.get(key) for blocker in target.uses[action].blockers):
                 return  # What is known already must be fixed first.
+            self._checked_at[key] = time.monotonic()
             async with turns:
                 denial = await systems.check_permission(target, action)
             self._denials.pop(key, None)

@@ -345,7 +345,8 @@ async def test_a_discovered_resource_is_off_under_a_wildcard_until_it_is_turned_
     )
 
 
-async def test_a_workload_gets_its_action_and_a_cell_names_rbac_and_the_namespace(site, monkeypatch):
+@pytest.fixture
+def cluster_without_cordon(monkeypatch):
     def deployment(namespace, name):
         spec = {"replicas": 1, "selector": {"matchLabels": {"app": name}}, "template": {"spec": {"containers": []}}}
         return {
@@ -366,7 +367,24 @@ async def test_a_workload_gets_its_action_and_a_cell_names_rbac_and_the_namespac
         cluster_sources, "add_kubernetes_sources", lambda sources, _: replace(sources, clusters=(cluster,))
     )
     monkeypatch.setattr(cluster_fixes, "explain_denied_action", explain_denied_action)
-    await site.save(clusters='[clusters.prod]\nserver = "https://127.0.0.1:9"\ntoken = "made-up"\nact_in = ["shop"]\n')
+    return '[clusters.prod]\nserver = "https://127.0.0.1:9"\ntoken = "made-up"\n'
+
+
+async def test_a_batch_skips_what_rbac_refuses_in_a_cluster_that_was_read_only(cluster_without_cordon, site):
+    await site.save(clusters=cluster_without_cordon)
+    await site.table.inventory.check_permissions(site.rows())
+    change = SectionChange(
+        "allowed fixes", {"clusters": lambda saved: saved["clusters"]["prod"].update(act_in=["shop"])}
+    )
+    await site.operations.setup.sections.save(fresh_admin(), change)
+    await site.operations.setup.connections.reload()
+    await site.table.inventory.update(wait_seconds=60)
+    assert "RBAC does not allow it." in await site.set("cart", "", "ask")
+    assert "cordon" not in (await site.read_section("clusters"))["clusters"]["prod"]["actions"]
+
+
+async def test_a_workload_gets_its_action_and_a_cell_names_rbac_and_the_namespace(cluster_without_cordon, site):
+    await site.save(clusters=f'{cluster_without_cordon}act_in = ["shop"]\n')
     assert site.table.inventory.list_problems() == []
     await site.set("cart", "raise_memory", "ask")
     saved = (await site.read_section("clusters"))["clusters"]["prod"]
