@@ -22,9 +22,3 @@ def check_alert_authentication(settings: Settings, *, is_required_in_setup: bool
         return HealthRow(name=name, state="degraded", detail=detail)
     detail = f"any program on this machine can send alerts; before others can reach the server, {_REMEDY}"
     return HealthRow(name=name, state="off", detail=detail)
-
-
-def warn_of_open_intake(settings: Settings) -> tuple[str, ...]:
-    """Return a warning if other machines can send alerts without a secret, and an empty tuple otherwise."""
-    row = check_alert_authentication(settings)
-    return (f"alert intake is open unless Setup requires a secret: {row.detail}",) if row.state == "degraded" else ()

@@ -8,7 +8,6 @@ import signal
 import typer
 import uvicorn
 
-from incident_commander.core.access.open_intake import warn_of_open_intake
 from incident_commander.core.access.open_reading import warn_of_open_reading
 from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.core.texts.urls import remove_address_brackets
@@ -18,6 +17,7 @@ from ..composition import Commander, build_commander, open_worker
 from ..operating.jobs import run_background_jobs
 from ..operating.logs import configure_logs
 from ..operating.preflight import describe_ignored_settings
+from ..operating.saved_settings import warn_of_open_intake
 from ..operating.startup import exit_if_settings_were_missed, prepare_start, read_server_settings, wait_for_port
 from ..process import KEEP_ALIVE_SECONDS, allow_many_connections, switch_threads_often
 
@@ -37,7 +37,8 @@ def worker(
         update={"host": remove_address_brackets(host or settings.host), "port": port or settings.port}
     )
     configure_logs(settings)
-    for warning in (*describe_ignored_settings(), *warn_of_open_intake(settings), *warn_of_open_reading(settings)):
+    open_intake = asyncio.run(warn_of_open_intake(settings))
+    for warning in (*describe_ignored_settings(), *open_intake, *warn_of_open_reading(settings)):
         _log.warning(warning)
     settings = prepare_start(settings, invalid)
     if problem := wait_for_port(settings):

@@ -6,6 +6,8 @@ from collections.abc import AsyncIterator
 
 from sqlalchemy.exc import SQLAlchemyError
 
+from incident_commander.core.access.alert_secret import ALERT_SECRET
+from incident_commander.core.access.open_intake import check_alert_authentication
 from incident_commander.core.configuration.secret_key import LEDGER_FILE, build_database
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store import (
@@ -16,6 +18,9 @@ from incident_commander.core.store import (
     UnsupportedDatabase,
 )
 from incident_commander.web.setup.saved import WITH_ROUTES, load_saved, switch_to_saved_model
+
+MAX_WARNING_WAIT_SECONDS = 3.0
+"""How long a start waits for the database to say whether a warning applies."""
 
 
 @contextlib.asynccontextmanager
@@ -53,3 +58,23 @@ def read_saved_settings(settings: Settings) -> Settings:
 def apply_saved_model(settings: Settings) -> Settings:
     """Return the settings with the saved language model, unless IC_AI is set or no model is saved."""
     return settings if settings.is_given("ai") else switch_to_saved_model(read_saved_settings(settings))
+
+
+async def is_alert_secret_required(settings: Settings) -> bool:
+    """Return whether an admin has required the alert secret on the Setup page."""
+    async with open_existing_database(settings) as database:
+        with contextlib.suppress(SQLAlchemyError):  # an older schema, which the next start migrates
+            if database is not None:
+                async with database.read() as unit:
+                    return (secret := await unit.values.get(ALERT_SECRET)) is not None and secret.is_required
+    return False
+
+
+async def warn_of_open_intake(settings: Settings) -> tuple[str, ...]:
+    """Return a warning if other machines can send alerts without a secret, and an empty tuple otherwise."""
+    row = check_alert_authentication(settings)
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(MAX_WARNING_WAIT_SECONDS):
+            if row.state != "degraded" or await is_alert_secret_required(settings):
+                return ()
+    return (f"alert intake is open unless Setup requires a secret: {row.detail}",)

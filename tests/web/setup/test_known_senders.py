@@ -11,7 +11,7 @@ import pytest
 from incident_commander.alerts import MAX_BODY_BYTES
 from incident_commander.core.access.senders import DOCTOR_AGENT
 from incident_commander.core.entries import NotSaved
-from incident_commander.server.cli.checks.report import is_alert_secret_required
+from incident_commander.server.operating.saved_settings import is_alert_secret_required, warn_of_open_intake
 from incident_commander.web.api.alerts.body import MAX_OWN_BYTES
 from incident_commander.web.setup import known_senders
 from incident_commander.web.views.setup.checklist import build_setup_view
@@ -71,6 +71,7 @@ async def test_the_secret_refuses_nobody_until_it_is_required_and_then_on_every_
     for worker in (first, second, await start()):
         assert [await worker.send(), await worker.send(secret)] == [401, 200]
     assert await is_alert_secret_required(first.setup.settings)
+    assert await warn_of_open_intake(first.setup.settings.model_copy(update={"public_url": "https://ic.test"})) == ()
     with pytest.raises(NotSaved, match="Stop requiring"):
         await first.senders.secret.revoke("Ada")
     await first.senders.secret.set_required("Ada", False)

@@ -1,12 +1,8 @@
 """Collects all rows of `incident-commander doctor`, in the order in which they are printed."""
 
 import asyncio
-import contextlib
 from collections.abc import Iterator
 
-from sqlalchemy.exc import SQLAlchemyError
-
-from incident_commander.core.access.alert_secret import ALERT_SECRET
 from incident_commander.core.access.open_reading import check_visitor_access
 from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.extensions.status import build_plugin_health_rows
@@ -15,7 +11,7 @@ from incident_commander.core.settings import Settings
 from incident_commander.platforms.platform import Platform
 from incident_commander.server.operating.parts import PARTS
 from incident_commander.server.operating.preflight import CHECKS
-from incident_commander.server.operating.saved_settings import open_existing_database, read_saved_settings
+from incident_commander.server.operating.saved_settings import is_alert_secret_required, read_saved_settings
 from incident_commander.web.setup.checks import check_policy_file
 from incident_commander.web.setup.saved import list_unreadable_values, switch_to_saved_model
 
@@ -57,16 +53,6 @@ def run_doctor_checks(settings: Settings, *, deliver: bool = False) -> tuple[Hea
     )
     names = {row.name for row in refused}
     return (*(row for row in rows if row.name not in names), *refused)
-
-
-async def is_alert_secret_required(settings: Settings) -> bool:
-    """Return whether an admin has required the alert secret on the Setup page."""
-    async with open_existing_database(settings) as database:
-        with contextlib.suppress(SQLAlchemyError):  # an older schema, which the next start migrates
-            if database is not None:
-                async with database.read() as unit:
-                    return (secret := await unit.values.get(ALERT_SECRET)) is not None and secret.is_required
-    return False
 
 
 def _check_platforms(settings: Settings, *, listed_first: bool) -> Iterator[HealthRow]:
