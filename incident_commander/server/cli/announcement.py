@@ -7,7 +7,6 @@ from http import HTTPStatus
 
 import typer
 
-from incident_commander.core.configuration.origins import find_program_command
 from incident_commander.core.settings import Settings
 from incident_commander.web.ui.hosting.cache import BuildFailed, get_cache_folder
 
@@ -37,7 +36,6 @@ def announce_when_ready(settings: Settings) -> None:
         f"  {address}/manual/       the manual\n"
         f"  {address}/docs          the API reference\n"
         f"  alerts: point Alertmanager's webhook at {address}/api/alerts/alertmanager\n"
-        f"  or run one now:  {find_program_command()} scenario run memory_leak --seed 3 --server {address}\n"
         "Ctrl-C stops it.\n"
     )
     build_manual(settings)

@@ -72,7 +72,10 @@ class DrilledSystem:
 
     def _suggest_fix(self, actions: Sequence[Action]) -> str:
         if not actions:
-            return f"Nothing that a drill can use was found on {self.name}. Test it under Your systems."
+            return (
+                f"Nothing that a drill can use was found on {self.name}. If it is connected only for reading, connect "
+                "it again under Your systems and make fixes possible. Otherwise, test it there."
+            )
         word = text.capitalise_first_letter(self.systems.catalogue[actions[0].name].word)
         return (
             f"No fix that a drill can use is allowed on {self.name}. Under Allowed fixes, set {word} to Ask me for "

@@ -52,7 +52,11 @@ def render_channel_warnings() -> rx.Component:
         rx.cond(ChannelsState.warning != "", rx.el.p(ChannelsState.warning, class_name="problem")),
         rx.cond(
             ChannelsState.person != "",
-            rx.el.p("You are paged as ", rx.el.strong(ChannelsState.person), " on every channel that you add here."),
+            rx.el.p(
+                "You are paged as ",
+                rx.el.strong(ChannelsState.person),
+                " on any channel that an admin has set for you, and on every channel that you add here.",
+            ),
             rx.el.p(
                 "Alerts do not page you yet. ",
                 rx.cond(

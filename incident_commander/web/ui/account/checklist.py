@@ -52,6 +52,7 @@ def render_account_checklist() -> rx.Component:
             "device",
             has_channel,
             render_channel_warnings(),
+            render_muted_text("If an admin has already set a channel for you, this step and the next are optional."),
             render_add_channel_buttons(),
             rx.cond(ChannelsState.only_push, render_only_push_warning()),
         ),
