@@ -200,3 +200,26 @@ def test_a_message_between_the_approval_and_the_action_says_who_approved_what() 
     ledger.answer("approved")
     assert write_subject(ledger).startswith("CRITICAL, being fixed:")
     assert f"This fix is starting: {describe_plan(ROLLBACK)}. Ana approved it." in write_body(ledger.record)
+
+
+def combine_notes(*texts: tuple[str, str]) -> str:
+    """Return the note of the message that replaces messages about one incident with these subjects and notes."""
+    first = Notification(
+        incident_id="inc", audience="on_call", severity="critical", urgent=False, subject="", body="", line="",
+        created_at=at(0), deliveries=(),
+    )  # fmt: skip
+    return combine_notifications([first.updated({"subject": subject, "note": note}) for subject, note in texts]).note
+
+
+def test_the_newest_list_of_alerts_replaces_earlier_lists_but_not_a_persons_words() -> None:
+    note = combine_notes(
+        ("CRITICAL: Meltdown", "Ben asks you to join."),
+        ("CRITICAL: Meltdown", "Also firing: Seal."),
+        ("CRITICAL, more alerts: Keys", "Also firing: Seal, Meltdown."),
+    )
+    assert note == "Ben asks you to join. Also firing: Seal, Meltdown."
+
+
+def test_a_new_alert_is_still_named_if_a_later_message_replaces_its_subject() -> None:
+    note = combine_notes(("CRITICAL, more alerts: Seal", "Also firing: Disk."), ("CRITICAL, needs you: Meltdown", ""))
+    assert note == "This incident includes Seal. Also firing: Disk."

@@ -152,7 +152,7 @@ class Channel:
     def fits(self, message: Message) -> bool:
         """Return whether a list of incidents is within the service's size limit."""
         if self.twilio and message.listing:
-            return self.twilio.has_room(message.listing, message.note)
+            return self.twilio.has_room(message.listing)
         return fits_one_message(self._escaped(message), self._plugin)
 
     async def probe(self) -> ConnectionCheck:

@@ -3,7 +3,7 @@
 import json
 import re
 from bisect import bisect_left
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 
 from apprise import NotifyBase
@@ -47,26 +47,37 @@ class ReplyPrompt:
 
     Attributes:
         code: The code that a reply must contain. It is empty for a call.
-        subjects: The subjects of the incidents to which an answer applies, and then those of other urgent messages.
+        subjects: The subjects of the incidents to which an answer applies, and then those of other entries of a list.
+            In a list, each subject is followed by its own note.
+        paged: The number of incidents that the message pages for.
         unnamed: The number of further incidents for which the page has no room.
     """
 
     code: str
     subjects: tuple[str, ...]
+    paged: int
     unnamed: int
     keys_url: str
 
 
 @dataclass(frozen=True, slots=True)
+class ListEntry:
+    """What a text message or a call says about one incident or notice."""
+
+    subject: str
+    note: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class ListSummary:
-    """What a text message or a call says about a list that has urgent messages.
+    """What a text message or a call says about a list that has urgent messages or notes.
 
     Attributes:
-        subjects: The newest subject of each incident or notice with a page or an urgent message, most severe first.
+        entries: Each incident (by its ID) or notice with a page, an urgent message or a note, most severe first.
         updates: The number of further entries, which are only counted.
     """
 
-    subjects: tuple[str, ...]
+    entries: Mapping[str, ListEntry]
     updates: int
 
 
@@ -83,9 +94,10 @@ class Message:
             preserved when the body is shortened.
         link: The most important URL, for channels that have room only for the subject and a link.
         note: What a person wrote to the recipient, or the names of other alerts, for channels that leave out the body.
+            A list has none, because each of its notes belongs to one entry of `listing`.
         prompt: Set if the message is a page that can be answered through Twilio.
         report_url: Where Twilio sends its delivery report, if it can reach this server.
-        listing: Set if the message is a list that has urgent messages.
+        listing: Set if the message is a list that has urgent messages or notes.
         is_merged: Whether an incident ends only because it was merged, which is no good news.
     """
 
@@ -128,9 +140,9 @@ def fit_message_to_service(message: Message, service: NotifyBase) -> tuple[str, 
 def fits_one_message(message: Message, service: NotifyBase) -> bool:
     """Return whether a list of incidents can be sent as one message.
 
-    A call never includes the list, and neither does an SMS that is not urgent, so they need not be split.
+    A call never includes the list, and neither does an SMS about mere updates, so they need not be split.
     """
-    is_summary = _is_call(service) or (service.body_maxlen <= SMS_CHARACTERS and not message.urgent)
+    is_summary = _is_call(service) or (service.body_maxlen <= SMS_CHARACTERS and message.listing is None)
     return is_summary or _has_room(service, _title(message, service), _whole(message))
 
 

@@ -2,9 +2,9 @@
 
 import hmac
 from base64 import b64encode
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from itertools import accumulate
+from itertools import accumulate, islice
 from urllib.parse import urlsplit
 from xml.sax.saxutils import escape, quoteattr
 
@@ -14,17 +14,17 @@ from apprise.plugins.twilio import NotifyTwilio, TwilioMessageMode
 from incident_commander.core.oncall.phone_numbers import build_phone_number_key
 from incident_commander.core.texts.wording import format_as_one_line, format_count
 
-from .message import HOW_TO_RESPOND, MAX_NOTE_CHARACTERS, ListSummary, Message, ReplyPrompt, shorten_message_text
+from .message import HOW_TO_RESPOND, ListEntry, ListSummary, Message, ReplyPrompt, shorten_message_text
 
 API_HOST = "api.twilio.com"
 ACKNOWLEDGE_KEY, ESCALATE_KEY = "1", "3"
 """The keys are not next to each other, so that a sleepy thumb does not press the wrong one."""
 MAX_SUBJECT_CHARACTERS = 120
 MAX_NAMED_INCIDENTS = 10
-MAX_TEXT_CHARACTERS = 900
-"""The room for subjects in a text message. Twilio accepts 1,600 characters, with the note, link and instruction."""
-MAX_SPOKEN_CHARACTERS = 2200
-"""The room for subjects in a call. Twilio accepts 4,000 characters of TwiML, and an escaped note can take 1,000."""
+MAX_TEXT_CHARACTERS = 1100
+"""The room for subjects and notes in a text message. Twilio accepts 1,600 characters, with the link and instruction."""
+MAX_SPOKEN_CHARACTERS = 3000
+"""The room for escaped subjects and notes in a call. Twilio accepts 4,000 characters of TwiML."""
 RING_SECONDS = 40
 KEY_WAIT_SECONDS = 8
 _KEYS = f"Press {ACKNOWLEDGE_KEY} to acknowledge, or {ESCALATE_KEY} to escalate."
@@ -76,25 +76,20 @@ class TwilioLine:
     sender: str
     login: TwilioLogin
 
-    def shorten_subjects(self, subjects: Sequence[str]) -> tuple[str, ...]:
-        """Return the first subjects of a page, shortened, for which a text or a call has room."""
-        short = [
-            shorten_message_text(format_as_one_line(each), MAX_SUBJECT_CHARACTERS)
-            for each in subjects[:MAX_NAMED_INCIDENTS]
-        ]
+    def format_entries(self, entries: Iterable[ListEntry]) -> tuple[str, ...]:
+        """Return a line for each of the first entries for which a text or a call has room."""
+        short = [_format_entry(entry) for entry in islice(entries, MAX_NAMED_INCIDENTS)]
         room = MAX_SPOKEN_CHARACTERS if self.is_call else MAX_TEXT_CHARACTERS
         lengths = accumulate(len(escape(each) if self.is_call else each) for each in short)
         return tuple(each for each, length in zip(short, lengths, strict=True) if length <= room)
 
-    def has_room(self, listing: ListSummary, note: str) -> bool:
+    def has_room(self, listing: ListSummary) -> bool:
         """Return whether a list can be sent as one message. A text must name everything, but a call counts the rest."""
-        names_all = len(self.shorten_subjects(listing.subjects)) == len(listing.subjects)
-        return self.is_call or (names_all and len(note) < MAX_NOTE_CHARACTERS)
+        return self.is_call or len(self.format_entries(listing.entries.values())) == len(listing.entries)
 
     def build_list_fields(self, message: Message, listing: ListSummary) -> dict[str, str]:
         """Return the form fields of the request that sends a list which cannot be answered."""
-        named = self.shorten_subjects(listing.subjects)
-        lines = list(filter(None, (message.subject, *named, message.note)))
+        lines = [message.subject, *self.format_entries(listing.entries.values())]
         fields = {"StatusCallback": message.report_url} if message.report_url else {}
         if not self.is_call:
             return fields | {"Body": "\n".join(filter(None, (*lines, message.link)))}
@@ -106,6 +101,8 @@ class TwilioLine:
     def fields(self, message: Message, prompt: ReplyPrompt) -> dict[str, str]:
         """Return the form fields of the request that sends a page which can be answered."""
         lines = [*prompt.subjects, message.note] if message.note else list(prompt.subjects)
+        if len(prompt.subjects) > prompt.paged:
+            lines.insert(prompt.paged, "Your response will not apply to the following:")
         if prompt.unnamed:
             lines.append(f"Your response will not apply to {format_count(prompt.unnamed, 'other incident')}.")
         lines += _count_updates(message.listing, len(prompt.subjects) + prompt.unnamed)
@@ -140,7 +137,7 @@ def compute_address_key(address: str) -> str:
 
 def ask_for_key(keys_url: str, *sentences: str) -> str:
     """Return the TwiML that reads sentences twice and waits for a key. Without a key, the call ends."""
-    words = " ".join((*(f"{each.rstrip('.')}." for each in sentences), _KEYS))
+    words = " ".join((*(line if line.endswith(":") else f"{line.rstrip('.')}." for line in sentences), _KEYS))
     options = f'action={quoteattr(keys_url)} numDigits="1" finishOnKey="" timeout="{KEY_WAIT_SECONDS}"'
     gather = f'<Gather {options}><Say loop="2">{_as_text(words)}</Say></Gather>'
     return f"<Response>{gather}<Say>This page has not been acknowledged. Goodbye.</Say></Response>"
@@ -156,9 +153,14 @@ def build_sms_twiml(words: str) -> str:
     return f"<Response><Message>{_as_text(words)}</Message></Response>" if words else "<Response/>"
 
 
+def _format_entry(entry: ListEntry) -> str:
+    subject = shorten_message_text(format_as_one_line(entry.subject), MAX_SUBJECT_CHARACTERS)
+    return f"{subject.rstrip('.')}. {entry.note}" if entry.note else subject
+
+
 def _count_updates(listing: ListSummary | None, mentioned: int) -> list[str]:
     """Return the line that counts the entries of a list which a page has not mentioned, if there are any."""
-    others = len(listing.subjects) + listing.updates - mentioned if listing else 0
+    others = len(listing.entries) + listing.updates - mentioned if listing else 0
     return [f"You also have {format_count(others, 'update')} online."] if others > 0 else []
 
 

@@ -10,7 +10,8 @@ from incident_commander.core.oncall.notification import Delivery, Notification
 from incident_commander.core.texts.wording import format_count
 
 from ..channels import Message
-from ..channels.message import MAX_NOTE_CHARACTERS, ListSummary, shorten_message_text
+from ..channels.message import MAX_NOTE_CHARACTERS, ListEntry, ListSummary, shorten_message_text
+from ..incident_text.other_alerts import is_alert_summary
 
 Waiting = Mapping[int, tuple[Notification, Delivery]]
 """The messages that are waiting for one channel, keyed by number, oldest first."""
@@ -116,10 +117,8 @@ def combine_notifications(
     ]
     first = listed[0]
     merged_count = sum(entry.ending and entry.incident_id in merged for entry in listed)
-    note = shorten_message_text(
-        " ".join(dict.fromkeys(each.note for each in notifications if each.note)), MAX_NOTE_CHARACTERS
-    )
     if len(listed) == 1:
+        note = _combine_notes(notifications)
         key = "" if first.incident_id == INSTALLATION else first.incident_id
         footer = f"Acknowledge: {links[0]}" if links[0] else ""
         message = first.subject, first.body, first.severity, first.urgent, first.ending, key, first.acknowledging
@@ -137,7 +136,6 @@ def combine_notifications(
             urgent,
             first.ending,
             link=ops,
-            note=note,
             listing=listing,
             is_merged=merged_count > 0,
         )
@@ -169,12 +167,27 @@ def _subject_of_list(listed: Sequence[Notification], merged_count: int) -> str:
 
 
 def _summarise_list(notifications: Sequence[Notification], listed: Sequence[Notification]) -> ListSummary | None:
-    """Return what a text or a call says about the entries in `listed`, or None if no notification is urgent."""
-    if not any(message.urgent for message in notifications):
+    """Return what a text or a call says about the entries in `listed`, or None if it only counts them."""
+    if not any(message.urgent or message.note for message in notifications):
         return None
-    pressing = {_topic(message) for message in notifications if message.urgent or _is_page(message)}
-    subjects = tuple(entry.subject for entry in listed if _topic(entry) in pressing)
-    return ListSummary(subjects, len(listed) - len(subjects))
+    entries = {}
+    for newest in listed:
+        own = [message for message in notifications if _topic(message) == _topic(newest)]
+        if any(message.urgent or message.note or _is_page(message) for message in own):
+            entries[_topic(newest)] = ListEntry(newest.subject, _combine_notes(own))
+    return ListSummary(entries, len(listed) - len(entries))
+
+
+def _combine_notes(messages: Sequence[Notification]) -> str:
+    """Return the note for the last of several messages about one incident. Only the newest list of alerts is kept."""
+    notes = [message.note for message in messages if message.note and not is_alert_summary(message.note)]
+    if summarising := next((message for message in reversed(messages) if is_alert_summary(message.note)), None):
+        # A list leaves out the alert in its own subject, which a later subject may have replaced.
+        alert = summarising.subject.partition(": ")[2]
+        if not messages[-1].subject.endswith(alert):
+            notes.append(f"This incident includes {alert}.")
+        notes.append(summarising.note)
+    return shorten_message_text(" ".join(dict.fromkeys(notes)), MAX_NOTE_CHARACTERS)
 
 
 def _is_page(notification: Notification) -> bool:

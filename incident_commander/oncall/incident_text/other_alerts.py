@@ -14,6 +14,7 @@ from ..decisions.history import Condition, FiringEpisode
 MAX_LISTED_ALERTS = 100
 MAX_ALERT_NAME_CHARACTERS = 120
 _ALERTS_PER_LINE = 5
+_HEADINGS = ("Also firing", "Also declared", "Already resolved")
 OtherAlerts = Mapping[str, Sequence[str]]
 """The names of the alerts that a message lists besides its subject, by the heading of their list."""
 
@@ -35,8 +36,8 @@ def name_other_alerts(
             names = resolved if episode.resolved_at else ongoing
             shown = shorten_generated_name(name)
             names[format_as_one_line(f"{shown} on {service}" if service else shown, MAX_ALERT_NAME_CHARACTERS)] = None
-    groups = {"Also firing": firing, "Also declared": declared, "Already resolved": resolved}
-    return {heading: list(names) for heading, names in groups.items() if names}
+    groups = zip(_HEADINGS, (firing, declared, resolved), strict=True)
+    return {heading: list(names) for heading, names in groups if names}
 
 
 def summarise_other_alerts(others: OtherAlerts) -> str:
@@ -47,6 +48,11 @@ def summarise_other_alerts(others: OtherAlerts) -> str:
         longer = (f"{summary} {heading}: {format_shortened_list(names, count)}.".lstrip() for count in counts)
         summary = next((option for option in longer if len(option) <= MAX_NOTE_CHARACTERS), summary)
     return summary
+
+
+def is_alert_summary(note: str) -> bool:
+    """Return whether a notification's note was written by `summarise_other_alerts`."""
+    return note.partition(": ")[0] in _HEADINGS
 
 
 def list_other_alert_lines(heading: str, names: Sequence[str]) -> Iterator[str]:

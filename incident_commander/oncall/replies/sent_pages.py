@@ -17,7 +17,7 @@ from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import KeyFamily
 
 from ..channels import Channel, Message
-from ..channels.message import ReplyPrompt
+from ..channels.message import ListEntry, ReplyPrompt
 from ..links import VALID_FOR
 from .urls import KEYS_PATH, REPORTS_PATH, find_public_api_url
 
@@ -109,14 +109,14 @@ class SentPages:
         pages = _pages_in(batch, channel.name) if channel.twilio else []
         if not pages:
             return self.request_report(channel, message)
-        subjects = [subject for _, subject in pages]
-        if message.listing:  # such as a request for approval, or a page whose incident has ended while it waited
-            subjects += [subject for subject in message.listing.subjects if subject not in subjects]
-        return await self._with_prompt(channel, message, [incident for incident, _ in pages], subjects)
+        entries: dict[str, ListEntry] = {incident.id: ListEntry(subject) for incident, subject in pages}
+        if message.listing:  # It adds the notes, and entries such as a request for approval or a new alert.
+            entries |= message.listing.entries
+        return await self._with_prompt(channel, message, [incident for incident, _ in pages], list(entries.values()))
 
     async def make_test_answerable(self, channel: Channel, message: Message) -> Message:
         """Return a test page with a prompt, so that its recipient can try answering."""
-        return await self._with_prompt(channel, message, (), (message.subject,))
+        return await self._with_prompt(channel, message, (), (ListEntry(message.subject),))
 
     def request_report(self, channel: Channel, message: Message) -> Message:
         """Return a message with a request for a delivery report, which affects only the health of its channel."""
@@ -167,12 +167,12 @@ class SentPages:
                     await unit.values.delete(key)
 
     async def _with_prompt(
-        self, channel: Channel, message: Message, incidents: Sequence[PagedIncident], subjects: Sequence[str]
+        self, channel: Channel, message: Message, incidents: Sequence[PagedIncident], entries: Sequence[ListEntry]
     ) -> Message:
         line = channel.twilio
         if not (self.base and line and line.account and line.numbers):
             return message
-        named = line.shorten_subjects(subjects)
+        named = line.format_entries(entries)
         marked = tuple(each.updated({"is_named": at < len(named)}) for at, each in enumerate(incidents))
         try:
             async with self._database.write(urgent=True) as unit:
@@ -192,7 +192,8 @@ class SentPages:
         except SQLAlchemyError:
             log.exception("channel=<%s> | a page is sent without a code, which could not be stored", channel.name)
             return message
-        prompt = ReplyPrompt(code, named, len(subjects) - len(named), f"{self.base}{KEYS_PATH}/{key}")
+        paged = len(incidents) or len(entries)  # A test page has no incident.
+        prompt = ReplyPrompt(code, named, paged, len(entries) - len(named), f"{self.base}{KEYS_PATH}/{key}")
         return replace(
             message, prompt=prompt if channel.person else None, report_url=f"{self.base}{REPORTS_PATH}/{key}"
         )

@@ -289,3 +289,46 @@ async def test_a_call_without_a_key_press_does_not_refer_to_messages_that_the_pe
     await shop.wait(60)
     assert "needs you" in shop.last(ANA).words
     assert shop.last(ANA).words.endswith("Open Incident Commander to respond.")
+
+
+async def start_quiet_storm(phoned, people):
+    """Return a team whose phone has just been paged for three incidents, so that further messages wait."""
+    shop = await phoned(ROUTES, people)
+    shop.investigates = False
+    for key in KEYS[:3]:
+        await fire(shop, key)
+    await shop.wait(50)
+    shop.twilio.sent.clear()
+    return shop
+
+
+@pytest.mark.parametrize("channel", [TEXT, CALL])
+async def test_a_combined_page_names_a_new_alert_under_its_own_incident(phoned, channel):
+    shop = await start_quiet_storm(phoned, f'people.ana.notify = "{channel}"\n{BEN}')
+    await shop.fire("AlertO", "critical", "service-alerta")
+    await fire(shop, "AlertD")
+    await shop.wait(45)
+    (sent,) = shop.twilio.sent
+    page, _, update = sent.words.partition("Your response will not apply to the following:")
+    assert named(page) == ["AlertD"]
+    assert "more alerts: AlertO on service-alerta. Also firing: AlertA on service-alerta." in update
+
+
+@pytest.mark.parametrize("channel", [TEXT, CALL])
+async def test_combined_updates_name_each_new_alert_under_its_own_incident(phoned, channel):
+    shop = await start_quiet_storm(phoned, f'people.ana.notify = "{channel}"\n{BEN}')
+    await shop.fire("AlertN", "critical", "service-alerta")
+    await shop.fire("AlertO", "critical", "service-alertb")
+    await shop.wait(45)
+    (sent,) = shop.twilio.sent
+    assert "AlertN on service-alerta. Also firing: AlertA on service-alerta." in sent.words
+    assert "AlertO on service-alertb. Also firing: AlertB on service-alertb." in sent.words
+
+
+async def test_an_acknowledged_incident_does_not_ring_when_its_investigation_ends(phoned):
+    shop = await start_quiet_storm(phoned, CALLED_AND_TEXTED)
+    await shop.wait(120)
+    await shop.acknowledge("AlertA", "ana")
+    shop.investigates = True
+    await shop.wait(120)
+    assert named(" ".join(sent.words for sent in shop.twilio.sent if sent.is_call)) == ["AlertB", "AlertC"]
