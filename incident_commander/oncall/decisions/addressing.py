@@ -272,6 +272,21 @@ def move_updates_to_ordinary_rules(addressed: Sequence[Envelope], routing: Routi
     return moved
 
 
+def remove_needless_calls(
+    addressed: Sequence[Envelope], incident: Incident, before: NotifiedState | None, routing: Routing
+) -> list[Envelope]:
+    """Call nobody to say that an investigation has ended, if the person that it asks for has already acknowledged."""
+    if not incident.taken_by or before is None or before.phase != "investigating":
+        return list(addressed)
+    kept = []
+    for envelope in addressed:
+        if envelope.change != "needs_person" or envelope.has_new_alerts or not envelope.channels:
+            kept.append(envelope)
+        elif quiet := {name: of for name, of in envelope.channels.items() if not routing.channels[name].is_call}:
+            kept.append(replace(envelope, channels=quiet))
+    return kept
+
+
 def _list_ordinary_replacements(name: str, routing: Routing) -> list[str]:
     """Return the channels that get an update in place of this one, or nothing if it gets the update itself.
 

@@ -31,6 +31,7 @@ from .addressing import (
     build_team_envelopes,
     mark_model_quotations,
     move_updates_to_ordinary_rules,
+    remove_needless_calls,
     write_notifications,
 )
 from .approvers import find_approvers_to_page, name_approvers_to_others
@@ -127,6 +128,7 @@ async def prepare_dispatch(
         addressed += about_model
     addressed += later_alerts.update_paged_people(addressed)
     addressed = move_updates_to_ordinary_rules(addressed, routing)
+    addressed = remove_needless_calls(addressed, incident, before, routing)
     title = await _title(unit, incident, history)
     notifications: list[Notification] = []
     is_paged = _pages_warning(incident, addressed)

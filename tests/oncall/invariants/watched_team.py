@@ -166,7 +166,11 @@ class WatchedTeam(AwayTeam):
             has_waited = channel.twilio and not page.has_failed and self.now - page.queued_at <= timedelta(minutes=1)
             is_urgent = page.severity in ("critical", "high")
             page.delivered_at, page.has_failed = page.queued_at if has_waited and is_urgent else self.now, False
-        listed = channel.twilio.format_entries(message.listing.entries.values()) if channel.twilio and message.listing else ()
+        listed = (
+            channel.twilio.format_entries(message.listing.entries.values())
+            if channel.twilio and message.listing
+            else ()
+        )
         subjects = message.prompt.subjects if message.prompt else (message.subject, *listed)
         text = "\n".join((*subjects, message.note if channel.twilio else message.body))
         self.received.append(received := Received(self.now, contact, text))
