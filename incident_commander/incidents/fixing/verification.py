@@ -11,6 +11,7 @@ from incident_commander.core.event import AgentRun
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Plan, Receipt
 from incident_commander.core.fixes.verdict import FixVerdict, is_decisive, is_harm
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story import Story, StoryStep
 from incident_commander.core.telemetry import MetricSeries
 from incident_commander.core.texts.wording import check_subject, format_clause_as_sentence
 from incident_commander.fixes import verification
@@ -89,6 +90,15 @@ def find_start_of_missing_data(record: IncidentRecord) -> datetime | None:
     """Return since when some checks of the newest fix cannot read their data, or None if all of them can."""
     run = next((ran for ran in reversed(record.newest_fix.of_kind("agent.ran")) if ran.actor == "verification"), None)
     return run.occurred_at if run and AgentRun.model_validate(run.payload).inputs.get(_WITHOUT_DATA) else None
+
+
+def add_missing_check_data(story: Story, record: IncidentRecord) -> Story:
+    """Return the story with a warning if the checks cannot read their data. The record must have all its events."""
+    if story.fix.state != "recovering" or not (since := find_start_of_missing_data(record)):
+        return story
+    fix = story.fix.updated({"reason": f"Some checks have been unable to read their data since {since:%H:%M} UTC."})
+    step = StoryStep(kind="act", text="Check your monitoring. The fix cannot be verified without its data.")
+    return story.updated({"fix": fix, "next_step": step if story.next_step.kind == "wait" else story.next_step})
 
 
 class FixWatch:

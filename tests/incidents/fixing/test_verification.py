@@ -6,12 +6,15 @@ from pathlib import Path
 import pytest
 
 from incident_commander.core.fixes.plan import Action, Check, Receipt
+from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import build_story
 from incident_commander.core.telemetry import Snapshot
 from incident_commander.incidents.stage_context import load_record
+from incident_commander.web.views.card.content import summary_of_record
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.fix_card import build_fix_card
+from incident_commander.web.views.pages.incident.page import build_incident_header
 from tests.fixes.consensus.ballot_box import INCIDENT
 
 from ..scripted import GUARD, PROMISE, Hands, ScriptedIncident, plan, scripted_incident
@@ -169,7 +172,8 @@ async def test_checks_do_not_wait_for_a_clock_that_was_set_back(tmp_path: Path) 
 
 
 async def test_the_fix_card_says_so_while_the_checks_have_no_data(tmp_path: Path, monkeypatch) -> None:
-    cards = []
+    cards, summaries, badges = [], [], []
+    live = Snapshot(provenance=Provenance(kind="live", source="prometheus"))
     async with scripted_incident(tmp_path) as world:
         await world.run("execute")
         world.gauges.hidden = frozenset({"error_ratio"})
@@ -178,8 +182,10 @@ async def test_the_fix_card_says_so_while_the_checks_have_no_data(tmp_path: Path
         async def look_and_advance(moment):
             record = await load_record(world.database, INCIDENT)
             record = IncidentRecord(record.incident.updated({"taken_by": "ana"}), record.events)
-            data = IncidentData(INCIDENT, record, (), Snapshot(), "working")
+            data = IncidentData(INCIDENT, record, (), live, "working")
             cards.append(build_fix_card(data, build_story(record)))
+            summaries.append(summary_of_record(record, (), live))
+            badges.append(build_incident_header(data, moment).about.source_kind)
             if len(cards) == 2:
                 world.gauges.hidden = frozenset()
             await advance_to(moment)
@@ -190,3 +196,6 @@ async def test_the_fix_card_says_so_while_the_checks_have_no_data(tmp_path: Path
     assert cards[1].reason == cards[0].reason
     assert cards[1].next_step == "Check your monitoring. The fix cannot be verified without its data."
     assert (cards[2].reason, cards[2].next_step) == ("", "Wait for the result. Nothing is needed from you now.")
+    assert [summary.next_step for summary in summaries[:3]] == [card.next_step for card in cards[:3]]
+    assert summaries[1].fix.endswith(cards[1].reason)
+    assert badges[1:3] == ["recorded", "live"]

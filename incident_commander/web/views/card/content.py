@@ -20,6 +20,7 @@ from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.proposal_texts import describe_hidden_details
 from incident_commander.incidents.collecting.snapshots import load_snapshot
+from incident_commander.incidents.fixing.verification import add_missing_check_data
 from incident_commander.oncall.incident_text import (
     build_page_story,
     describe_assignment,
@@ -104,7 +105,7 @@ def summary_of_record(
 ) -> CardSummary:
     """Return the card's facts, except for the next escalation."""
     incident, options = record.incident, list_shown_options(record)
-    story = build_page_story(record, may_quote=may_quote_model)
+    story = add_missing_check_data(build_page_story(record, may_quote=may_quote_model), record)
     cause, diagnosis = story.cause, find_cause_diagnosis(record, story)
     worst_first = sorted(firing, key=lambda alert: SEVERITIES.index(alert.severity))
     title = text.format_as_one_line(incident.title, MAX_TITLE_LENGTH)

@@ -16,7 +16,7 @@ from incident_commander.core.texts.model_texts import FIX_DECLINED, format_opini
 from incident_commander.core.texts.proposal_texts import REVISED, describe_irreversibility
 from incident_commander.core.texts.reader_zone import format_local_time
 from incident_commander.incidents.fixing.pending_approval import PendingApproval
-from incident_commander.incidents.fixing.verification import find_start_of_missing_data
+from incident_commander.incidents.fixing.verification import add_missing_check_data
 from incident_commander.incidents.people.copies import COPIES_ARE_OFF
 from incident_commander.oncall.incident_text import find_defect_to_fix
 from incident_commander.web.views.incident.alerts import count_firing_alerts
@@ -165,14 +165,9 @@ def build_fix_options(record: IncidentRecord, asked: PendingApproval | None) -> 
 
 def _add_live_state(data: IncidentData, story: Story) -> Story:
     """Return the story with what it cannot know: that the checks have no data, or that the alerts have cleared."""
-    if story.fix.state == "recovering" and (since := find_start_of_missing_data(data.record)):
-        reason = f"Some checks have been unable to read their data since {since:%H:%M} UTC."
-        step = StoryStep(kind="act", text="Check your monitoring. The fix cannot be verified without its data.")
-        fix = story.fix.updated({"reason": reason})
-        return story.updated({"fix": fix, "next_step": step if story.next_step.kind == "wait" else story.next_step})
     if story.next_step == WATCH_ALERTS and not count_firing_alerts(data.counts):
         return story.updated({"next_step": StoryStep(kind="none", text="Nothing is needed from you.")})
-    return story
+    return add_missing_check_data(story, data.record)
 
 
 def _offers_copies(data: IncidentData) -> bool:

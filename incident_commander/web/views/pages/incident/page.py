@@ -11,6 +11,7 @@ from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import build_story
 from incident_commander.core.texts import wording as text
 from incident_commander.fixes.policy.known_limits import is_irreversible, is_ruled_out
+from incident_commander.incidents.fixing.verification import find_start_of_missing_data
 from incident_commander.incidents.people.orders import may_be_ordered
 from incident_commander.web.views.incident.alerts import (
     build_alert_rule_rows,
@@ -42,6 +43,8 @@ def build_incident_header(data: IncidentData, now: datetime, silence: timedelta 
     `silence` is how long firing alerts are silenced when the incident is closed.
     """
     incident, source = data.record.incident, data.snapshot.provenance
+    if source and source.kind == "live" and find_start_of_missing_data(data.record):
+        source = source.updated({"kind": "recorded"})  # The plot still shows what was read before the data stopped.
     until, actions = incident.snoozed_until, _list_offered_actions(data)
     named = (prefix.removesuffix("-") for prefix in (RECORDING, BACKTEST) if data.name.startswith(prefix))
     about = AboutView(
