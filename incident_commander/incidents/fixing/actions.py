@@ -127,7 +127,7 @@ async def roll_back_run(context: StageContext, gate: Gate, run: FixRun, because:
     for position in reversed(range(run.applied_steps)):
         undo, key = run.before.undo_of(plan.all_steps[position]), build_step_key(first_key, position) + UNDO
         if undo is None:
-            said = "This action cannot be rolled back."
+            said = "This action cannot be undone."
         elif context.environment.executor is None:
             said = "The action cannot be rolled back, because nothing is set up to run fixes."
         else:

@@ -69,7 +69,7 @@ class TrustStore:
                 )
                 there = await self._ladder.read_trust(unit, action.name, change.world, services)
                 if there.level != change.after:
-                    consequence = "needs an approval" if there.level == "approve" else "is only recommended"
+                    consequence = "needs an approval" if there.level == "approve" else "must be applied by hand"
                     sentences.append(f"From now on, this kind of fix {consequence} for {action.target}.")
                 if change.after != change.before:
                     sentences.append("This kind of fix no longer runs automatically on any service.")

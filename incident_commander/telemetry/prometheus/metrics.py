@@ -233,7 +233,7 @@ class PrometheusMetrics:
         # A union would drop series that differ only in their names, so CloudWatch is asked for each on its own.
         for pattern in filter(None, server.recorded if self._client.cloudwatch else ["|".join(server.recorded)]):
             parts = {name: self._recorded(name, grid, server) for name in pattern.split("|")}
-            yield _Query("recorded", "", self._recorded(pattern, grid, server), parts, recorded=True)
+            yield _Query("precomputed metrics", "", self._recorded(pattern, grid, server), parts, recorded=True)
         readings = group_by(server.readings, lambda reading: reading.metric)
         for metric, of_metric in readings.items():
             reach = (

@@ -194,7 +194,7 @@ async def test_a_rollback_that_was_cut_off_is_not_asked_for_twice(tmp_path: Path
         assert await world.trusted("scale_out") == "advise", "before it is taken back, which may last"
         record = await world.run("verify")
         assert record.incident.status == "escalated"
-        assert "From now on, this kind of fix is only recommended for orders." in await reason(world)
+        assert "From now on, this kind of fix must be applied by hand for orders." in await reason(world)
         kinds = [event.kind for event in record.events]
         assert (kinds.count("rollback.requested"), kinds.count("rollback.received")) == (1, 1)
         assert len([event for event in record.of_kind("check.judged") if not event.payload["met"]]) == 1
@@ -215,5 +215,5 @@ async def test_what_nothing_takes_back_is_left_and_said_to_be(tmp_path: Path) ->
         unhelpful(world)
         record = await world.run()
         assert record.incident.status == "escalated"
-        assert "This action cannot be rolled back." in await reason(world)
+        assert "This action cannot be undone." in await reason(world)
         assert len(world.hands.asked) == 1

@@ -110,7 +110,7 @@ async def test_a_failed_verification_undoes_the_steps_in_reverse_order(waiting):
     await approve(waiting)
     record = await waiting.world.run("execute", "verify")
     assert list_calls(waiting)[3:] == [["step-2/undo"], ["undo"]]
-    assert "Step 3: This action cannot be rolled back. Step 2: The action was rolled back." in record.status_reason
+    assert "Step 3: This action cannot be undone. Step 2: The action was rolled back." in record.status_reason
     assert "Run 3 steps" in describe_developments(record)[0]
 
 

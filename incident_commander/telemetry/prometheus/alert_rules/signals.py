@@ -5,6 +5,7 @@ import math
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from http import HTTPStatus
 from typing import NamedTuple
 
 import numpy as np
@@ -141,7 +142,7 @@ class PrometheusSignals:
         except ExpressionRefused as refusal:
             return signal, _Why(f"its expression was not evaluated, because {refusal}", _ASK_THE_RULER)
         except ApiError as error:
-            return signal, _Why(error.reason, error.remedy if error.down else _ASK_THE_RULER)
+            return signal, _Why(error.reason, _choose_remedy(error))
         except TimeoutError:
             late = f"{self._client.name} did not answer within {READ_SECONDS:g} s"
             return signal, _Why(late, "use a recording rule for its expression")
@@ -273,3 +274,8 @@ def _gaps(alerts: Sequence[Alert], missing: Sequence[_Why | None]) -> Iterator[G
         names = dict.fromkeys(alert.name[:100] for alert, own in zip(alerts, missing, strict=True) if own == why)
         reason = f"the signal of {format_shortened_list(list(names), _NAMED)} is missing: {why.reason}"
         yield Gap(signal="alerts", reason=reason, remedy=why.remedy)
+
+
+def _choose_remedy(error: ApiError) -> str:
+    """Return the advice after a failed query. Another rule does not help if the server itself is failing."""
+    return error.remedy if error.down or error.status >= HTTPStatus.INTERNAL_SERVER_ERROR else _ASK_THE_RULER

@@ -185,7 +185,8 @@ def _list_model_notes(record: IncidentRecord) -> tuple[str, ...]:
 
 def _quote_evidence(record: IncidentRecord) -> str:
     quotations = list_quotations_beyond_alert(record.accepted_diagnosis)
-    return f"Evidence: {text.add_full_stop(quotations[0])}" if quotations else ""
+    heading = "Evidence at the time" if record.incident.ended_at else "Evidence"
+    return f"{heading}: {text.add_full_stop(quotations[0])}" if quotations else ""
 
 
 def _describe_start(record: IncidentRecord) -> str:
