@@ -219,9 +219,20 @@ class IncidentRecord:
 
     @property
     def accepted_diagnosis(self) -> Diagnosis | None:
-        """Like `diagnosis`, but None if a person has stated another cause or has ruled this one out."""
+        """Like `diagnosis`, but None if a person has stated another cause or has ruled this one out.
+
+        It is also None while an incident that came back waits for its new diagnosis, because the cause may differ.
+        """
+        if self.incident.ended_at is None and self.is_diagnosis_outdated:
+            return None
         diagnosis = self.diagnosis
         return None if self.rejects(diagnosis) else diagnosis
+
+    @property
+    def is_diagnosis_outdated(self) -> bool:
+        """Whether the incident was reopened after its newest diagnosis, which is then about an earlier occurrence."""
+        made, reopened = self.latest("diagnosis.made"), self.reopened
+        return made is not None and reopened is not None and made.sequence < reopened.sequence
 
     def rejects(self, diagnosis: Diagnosis | None) -> bool:
         """Return whether a person has ruled out the cause or the lead of a diagnosis, or has stated another."""

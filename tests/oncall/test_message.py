@@ -2,7 +2,7 @@
 
 from hypothesis import given, settings
 
-from incident_commander.core.diagnosis.findings import Location
+from incident_commander.core.diagnosis.findings import Defect, Location
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.fixes.plan import Receipt
 from incident_commander.core.oncall.notification import Delivery, Notification
@@ -110,6 +110,37 @@ def test_an_incident_that_came_back_is_told_from_then_on() -> None:
     lines = outage.says(840, alert()).splitlines()
     assert lines[0] == "For 60 s, since 03:24 UTC (the incident began at 03:11 UTC)"
     assert "An earlier fix was applied, but the problem remained or came back: Scale out checkout" in " ".join(lines)
+
+
+def test_an_incident_that_came_back_has_no_cause_or_command_until_it_is_diagnosed_again() -> None:
+    defect = Defect(
+        service=CHECKOUT,
+        fault="bad_deploy",
+        check="crashing_container",
+        object="Deployment shop/checkout",
+        what="The pods of revision 2 fail.",
+        fix="Roll back to revision 1.",
+        command="kubectl rollout undo",
+        since=at(0),
+    )
+    found = diagnosis("bad_deploy")
+    found = found.updated({"hypotheses": (found.hypotheses[0].updated({"defect": defect}),)})
+    outage = Outage()
+    outage.alerts(0)
+    outage.is_diagnosed(2, found)
+    outage.becomes(600, "closed")
+    ended = outage.incident
+    outage.write(840, "incident.status_changed", {"to": "open", "reason": "again", "began_at": at(780).isoformat()})
+    outage.incident = reopened = ended.model_copy(update={"status": "open", "ended_at": None})
+    message = outage.says(840, alert())
+    assert [words for words in ("Likely", "revision", "kubectl") if words in message] == []
+
+    outage.incident = ended  # The alerts have cleared before another diagnosis was made.
+    assert "Likely" in outage.says(841, alert())
+
+    outage.incident = reopened
+    outage.is_diagnosed(842, found)
+    assert "kubectl rollout undo" in outage.says(843, alert())
 
 
 def test_who_has_it_is_named() -> None:
