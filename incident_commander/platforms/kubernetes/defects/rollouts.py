@@ -65,6 +65,7 @@ def add_rollback_fix(defect: DetectedDefect, app: App, rollout: BadRollout) -> D
     if source := find_controlling_resource(app.owner):
         advice += f" Do this in {source.kind} {source.name}, which controls its pods."
     elif app.owner.metadata.labels.get("app.kubernetes.io/managed-by") == "Helm":
+        advice += f" These numbers are the {app.owner.kind}'s revisions, not Helm's."
         advice += " If you use kubectl for this, add `--force-conflicts` to the next upgrade with Helm 4."
     connective = "Then" if defect.is_symptom else "Alternatively,"
     return replace(

@@ -313,3 +313,4 @@ def test_the_advice_to_roll_back_by_hand_says_what_helm_needs_afterwards(shop, h
     defect = shop.diagnosis("cart").defect
     assert "rollout undo" in defect.command
     assert ("`--force-conflicts`" in defect.fix) == has_helm
+    assert ("the Deployment's revisions, not Helm's" in defect.fix) == has_helm
