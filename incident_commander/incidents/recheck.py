@@ -20,7 +20,7 @@ from incident_commander.fixes.rehearsal import rehearse_plan
 from .collecting.observe import has_telemetry
 from .collecting.snapshots import renew_snapshot
 from .fixing.authorisation import find_plan_refusal
-from .known_cause import keep_known_cause
+from .known_cause import RELEASE_REPLACED, keep_known_cause
 from .last_check import DecisionInputs, note_check, read_incident_conditions, read_last_check
 from .model.blocked_fixes import require_executor
 from .readings import SharedReading, obtain_agent_answer
@@ -96,7 +96,7 @@ class Recheck:
         stages, last = self.stages, record.newest_analysis
         found = (await obtain_agent_answer(stages.analysts, diagnosis.examine, case, reading)).value.diagnosis
         if kept := keep_known_cause(record, case, found):
-            return _in_diagnosis(then, kept)
+            return _in_diagnosis(then, kept) if kept.defect == then.defect else RELEASE_REPLACED
         if change := _in_diagnosis(then, found):
             return change
         if stages.same_cause is not None and await stages.same_cause.other(record.incident, found):

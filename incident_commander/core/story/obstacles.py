@@ -133,10 +133,20 @@ def _list_agents_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
     vote, plan = record.latest("quorum.reached", "quorum.failed"), record.voted_plan
     if vote is None or plan is None or plan.action is None or record.has_changed_since(vote):
         return
+    if _is_rollback_outdated(record, vote):
+        return
     if plan.action.obstacle and was_vote_for_cause(record, vote, plan):  # A repeated escalation leaves no event.
         yield _Obstacle(vote, plan, plan.action.obstacle)
     if obstacle := _find_obstacle_after_vote(record, vote, plan):
         yield obstacle
+
+
+def _is_rollback_outdated(record: IncidentRecord, vote: Event) -> bool:
+    """Return whether the defect called for a rollback at the time of a vote, and no longer calls for the same one."""
+    earlier = tuple(made for made in record.of_kind("diagnosis.made") if made.sequence < vote.sequence)
+    diagnoses = IncidentRecord(record.incident, earlier).diagnosis, record.diagnosis
+    then, now = (diagnosis.defect if diagnosis else None for diagnosis in diagnoses)
+    return then is not None and now is not None and then.rollout not in ("", now.rollout)
 
 
 def _find_obstacle_after_vote(record: IncidentRecord, vote: Event, plan: Plan) -> _Obstacle | None:

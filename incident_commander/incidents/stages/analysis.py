@@ -22,7 +22,7 @@ from incident_commander.fixes.policy.former_targets import retarget_plan_to_list
 from ..agent_runs import run_and_record_agent
 from ..collecting.observe import NO_TELEMETRY, has_telemetry
 from ..collecting.snapshots import extend_snapshot, renew_snapshot, take_snapshot
-from ..known_cause import keep_known_cause
+from ..known_cause import RELEASE_REPLACED, keep_known_cause, was_release_replaced
 from ..last_check import note_check, note_investigation, read_incident_conditions
 from ..learning.examples import store_candidate_causes
 from ..learning.memory import recall_similar_incidents
@@ -164,6 +164,8 @@ class AnalysisStages(BaseStages):
         await self._note_investigation(context, case, kept)
         if context.record.waiting_order(case.now):
             return "go_on"
+        if was_release_replaced(context.record, case):
+            return await self._without_vote(context, RELEASE_REPLACED)
         return await self._without_vote(context, _KEPT_WITHOUT_ALERT if case.has_cleared else _KEPT_WITHOUT_DATA)
 
     async def _note_investigation(self, context: StageContext, case: Case, found: Diagnosis) -> None:
