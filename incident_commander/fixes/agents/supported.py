@@ -1,6 +1,6 @@
 """Chooses which of the proposed plans go to the vote, according to what the resources and the installation support."""
 
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 
 from pydantic import RootModel
@@ -11,8 +11,10 @@ from incident_commander.core.fixes.plan import Action, ActionName, Plan
 from incident_commander.core.ports import Environment
 from incident_commander.core.telemetry import Observations
 
+from ..journal import JournalExecutor
+from ..routing import RoutingExecutor
 from .resolution import select_runnable_plans
-from .workloads import find_running_workload
+from .workloads import find_running_workload, has_workload
 
 
 def select_supported_plans(
@@ -24,7 +26,7 @@ def select_supported_plans(
     installation can run is kept. If the installation can run no plan, the plans are kept as recommendations.
     """
     possible = tuple(plan for plan in plans if _is_possible(plan, telemetry, environment))
-    runnable = select_runnable_plans(possible, environment.offers)
+    runnable = select_runnable_plans(possible, partial(_is_offered, telemetry=telemetry, environment=environment))
     first_fixes: dict[FaultKind | None, Plan] = {plan.addresses: plan for plan in reversed(runnable) if plan.cure}
     return tuple(plan for plan in runnable if plan.cure is None or first_fixes[plan.addresses] is plan)
 
@@ -38,9 +40,21 @@ def _is_possible(plan: Plan, telemetry: Observations, environment: Environment) 
         return False  # The plan may be meant for the workload, but it would change its tagged namesake in AWS.
     if plan.cure is not None:
         return listing is None or not listing.would_miss(action, plan.cure)
-    if environment.executor is not None and environment.offers(action):
+    if environment.executor is not None and _is_offered(action, telemetry, environment):
         return True
     return is_supported(action, listing.types_of(action.target) if listing else frozenset(), telemetry)
+
+
+def _is_offered(action: Action, telemetry: Observations, environment: Environment) -> bool:
+    """Return whether something offers an action. A cluster's offer does not count for a service that is only in AWS."""
+    executor = environment.executor
+    if isinstance(executor, RoutingExecutor):
+        executor = executor.choose_executor(action)
+    is_for_cluster = isinstance(executor, JournalExecutor) and executor.any_target
+    if is_for_cluster and telemetry.clusters and not has_workload(telemetry.clusters, action.target):
+        is_in_aws = any(found.service == action.target for state in telemetry.accounts for found in state.resources)
+        return not is_in_aws and environment.offers(action)
+    return environment.offers(action)
 
 
 def is_supported(action: Action, listed: frozenset[str], telemetry: Observations) -> bool:

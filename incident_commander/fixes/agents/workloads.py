@@ -67,6 +67,11 @@ class RunningWorkload:
         return build_rollback_reference(rollout, revisions[-1].reference) if is_replaced else rollout
 
 
+def has_workload(clusters: Sequence[ClusterState], service: ServiceName) -> bool:
+    """Return whether at least one workload has the name of a service."""
+    return any(state.service(workload) == service for state in clusters for workload in state.of(Workload))
+
+
 def find_running_workload(clusters: Sequence[ClusterState], service: ServiceName) -> RunningWorkload | None:
     """Return the workload of a service, or None if the name does not match exactly one workload."""
     matches = [(state, each) for state in clusters for each in state.of(Workload) if state.service(each) == service]

@@ -6,6 +6,7 @@ from itertools import takewhile
 from incident_commander.core.fixes.approval_options import list_open_options
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.fixes.steps import is_same_plan
+from incident_commander.core.marks import has_kind
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story
 from incident_commander.core.story.fix_purpose import is_fix_for_cause
@@ -38,7 +39,8 @@ def list_runnable_fixes(record: IncidentRecord, story: Story, now: datetime) -> 
     if story.is_over or story.fix.state in IN_PROGRESS or record.is_acting(now):
         return ()
     offered = [option.plan for option in list_open_options(record)]
-    acting = (plan for plan in record.plans if plan.action is not None)
+    refused = story.fix.plan if has_kind(story.fix.reason, "fix_would_fail") else None
+    acting = (plan for plan in record.plans if plan.action and not plan.action.obstacle and plan.digest != refused)
     return tuple(plan.digest for plan in acting if not any(is_same_plan(plan, other) for other in offered))
 
 

@@ -4,15 +4,18 @@ from dataclasses import replace
 
 import pytest
 
+from incident_commander.core.fixes.plan import REHEARSAL_RULE
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.settings import RECORDINGS
 from incident_commander.core.story import build_story
+from incident_commander.core.texts.proposal_texts import FIX_WOULD_FAIL
 from incident_commander.demo.replay.recording import load_recording
 from incident_commander.fixes.policy.policy import DenyAll
 from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.views.pages.incident.data import IncidentData
 from incident_commander.web.views.pages.incident.fix_card import build_fix_card
 from incident_commander.web.views.pages.incident.questions import search_incident_facts
+from incident_commander.web.views.why.fix import list_runnable_fixes
 
 CONNECTED = replace(build_live_environment(DenyAll(), metrics=object()), executor=object())
 
@@ -51,6 +54,14 @@ def test_a_denied_fix_is_shown_with_the_reason_and_the_place_to_change_it(fixed,
     shown = card(escalated(fixed, "authorisation.decided", authorisation_decided=denied_by(rule)))
     assert (shown.label, [step.text for step in shown.steps]) == ("Not fixed", ["Restart accounts"])
     assert (shown.reason, shown.remedy.href, shown.may_order) == ("It is frozen.", href, may_order)
+
+
+def test_a_fix_whose_dry_run_was_refused_cannot_be_started(fixed):
+    denial = {"decision": "deny", "rule": REHEARSAL_RULE, "reason": f"{FIX_WOULD_FAIL} The quota is used up."}
+    data = escalated(fixed, "authorisation.decided", authorisation_decided=lambda old: old | {"authorisation": denial})
+    story = build_story(data.record)
+    assert (card(data).state, card(data).may_order) == ("blocked", False)
+    assert story.fix.plan not in list_runnable_fixes(data.record, story, data.record.events[-1].occurred_at)
 
 
 def test_the_present_configuration_adds_a_remedy_but_no_other_reason(fixed):

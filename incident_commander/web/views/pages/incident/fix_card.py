@@ -7,6 +7,7 @@ from incident_commander.core.base import Digest, Value
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.core.fixes.copies import can_report_copy, find_current_copy
 from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.marks import has_kind
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import IN_PROGRESS, FixState, Story, StoryCheck, StoryFix, StoryStep
 from incident_commander.core.story.fix_run import find_last_run, find_plan
@@ -269,6 +270,8 @@ def _build_offer(record: IncidentRecord, fix: StoryFix) -> LastFixOffer:
 def _may_order(record: IncidentRecord, fix: StoryFix) -> bool:
     """Return whether an order could run a blocked fix. It replaces the vote and the trust level, but no setting."""
     if fix.state != "blocked" or fix.plan is None or fix.remedy_place not in ("trust", "why"):
+        return False
+    if has_kind(fix.reason, "fix_would_fail"):
         return False
     possible = (plan for plan in record.plans if not any(action.obstacle for action in plan.actions))
     return any(plan.digest == fix.plan and not plan.steps for plan in possible)
