@@ -6,7 +6,7 @@ import pytest
 
 from incident_commander.core.aws.account import AccountSnapshot, ApiCall, Edit, Link, Resource, ResourceReport
 from incident_commander.core.aws.api_calls import convert_cloudtrail_record, describe_call_object
-from incident_commander.core.telemetry import AlertSignal, LogRecord, Window
+from incident_commander.core.telemetry import AlertSignal, Change, LogRecord, Window
 from incident_commander.diagnosis.defects.detected import CERTAIN, POSSIBLE, PROBABLE
 from incident_commander.platforms.aws.defects.defects import find_account_causes
 from incident_commander.platforms.aws.defects.named_resources import add_named_resources
@@ -37,9 +37,9 @@ def database(**fields):
     return Resource(kind="db_instance", noun="database", is_current=True, **identity, **fields)
 
 
-def defects(change, *resources, line="", dimensions=(), other_changes=()):
+def defects(change, *resources, line="", dimensions=(), other_changes=(), count=10):
     """Return the defects with an impact while orders has an alarm and repeats a line."""
-    logs = [LogRecord(BEGAN + timedelta(seconds=10 * index), "orders", "ERROR", line) for index in range(10) if line]
+    logs = [LogRecord(BEGAN + timedelta(seconds=10 * index), "orders", "ERROR", line) for index in range(count) if line]
     alarm = AlertSignal("orders-errors", "orders", NOW, labels=(("account", ACCOUNT), ("region", REGION), *dimensions))
     state = AccountSnapshot(ACCOUNT, REGION, NOW, resources)
     state = add_named_resources(state, [change], [alarm], logs, ["orders", "orders-db"], BEGAN.timestamp())
@@ -213,3 +213,26 @@ def test_a_deleted_dns_record_is_a_defect_of_the_service_that_it_led_to():
     [defect] = defects(change, caller, host, target, line="ERROR Temporary failure in name resolution")
     assert (defect.service, defect.certainty) == ("orders-db", CERTAIN)
     assert "orders" in defect.affected
+
+
+@pytest.mark.parametrize(
+    ("more", "cure"),
+    [({}, "restore_setting"), ({"live.FunctionVersion": ("1", "2")}, "rollback")],
+    ids=["without an alias", "with an alias"],
+)
+def test_a_setting_that_cloudtrail_has_not_reported_is_undone_in_a_way_that_the_function_allows(more, cure):
+    at, values = BEGAN - timedelta(seconds=60), {"Timeout": ("30", "3")} | more
+    function = Resource(
+        kind="lambda_function",
+        id="orders",
+        name="orders",
+        service="orders",
+        aliases=("lambda:orders",),
+        is_current=True,
+        settings={name: after for name, (_, after) in values.items()},
+        earlier=tuple(Edit(setting=name, before=old, after=new, at=at) for name, (old, new) in values.items()),
+    )
+    call = ApiCall(mentions=("lambda:orders",))
+    change = Change(at=at, service="orders", kind="deploy", reference="orders@1", summary="modified", call=call)
+    (defect,) = defects(change, function, line="Task timed out after 3.00 seconds", count=20)
+    assert defect.cures[0].action == cure
