@@ -13,6 +13,7 @@ from .managers import convert_gitops_to_manager, describe_manager, find_gitops_o
 COMMIT = re.compile(r"[0-9a-f]{7,40}")
 SHORT_HASH_LENGTH = 12
 """The number of characters of a commit hash that messages show."""
+_RANDOM_ID = re.compile(r"(sha256:)?[0-9a-f]{8}[0-9a-f-]*", re.IGNORECASE)
 _SAME_RELEASE_SECONDS = 600.0
 """A pipeline and a cluster may both report a release. Reports that are at most this far apart count as one."""
 _UID_PREFIX_LENGTH = 7
@@ -77,10 +78,10 @@ def choose_release(reports: list[Change]) -> SuspectedRelease | None:
 
 
 def format_change_reference(reference: str) -> str:
-    """Return a change's reference as a name for a sentence. An ID is shortened, but words are not cut."""
+    """Return a change's reference as a name for a sentence. A hash or a UUID is shortened, but a name is not."""
     if is_summary_reference(reference):
         return f'"{reference}"'
-    return reference if " " in reference else reference[:SHORT_HASH_LENGTH]
+    return reference[:SHORT_HASH_LENGTH] if _RANDOM_ID.fullmatch(reference) else reference
 
 
 def _shorten_revision(revision: str) -> str:
