@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
 
+from incident_commander.core.aws.alarm_lines import remove_alarm_lines
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.extensions.platforms import list_platforms
@@ -63,6 +64,7 @@ class IncidentReading:
         # The checks of a cluster read its events, so the same events must not count again as log lines.
         telemetry = self.telemetry
         logs = remove_kubernetes_events(telemetry.logs, telemetry.clusters) if telemetry.clusters else telemetry.logs
+        logs = remove_alarm_lines(logs)  # They repeat the alerts, and no service has written them.
         if len(logs) < len(telemetry.logs):
             object.__setattr__(self, "telemetry", replace(telemetry, logs=logs))
 

@@ -10,6 +10,7 @@ from datetime import timedelta
 
 from pydantic import Field
 
+from incident_commander.core.aws.alarm_lines import remove_alarm_lines
 from incident_commander.core.base import ServiceName, Value, get_utc_now
 from incident_commander.core.hosts import HostState
 from incident_commander.core.ports import Environment
@@ -128,6 +129,7 @@ def _read_on_hosts(hosts: Sequence[HostState]) -> list[tuple[str, set[ServiceNam
 
 def coverage_of(observations: Observations) -> Coverage:
     """Describe each service in the observations. Machines and monitoring tools are listed separately."""
+    observations = replace(observations, logs=remove_alarm_lines(observations.logs))
     topology, graph = observations.topology, build_call_graph(observations)
     known = {each.name: each for each in topology.services}
     read: defaultdict[ServiceName, set[str]] = defaultdict(set, {name: set() for name in known})

@@ -5,8 +5,9 @@ import time
 from collections.abc import Callable
 from datetime import UTC, datetime
 
+from incident_commander.core.aws.alarm_lines import ALARM_WRITER
 from incident_commander.core.aws.sdk import AwsError, Pascal
-from incident_commander.core.base import JsonObject, ServiceName
+from incident_commander.core.base import JsonObject
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window
 
@@ -17,8 +18,6 @@ from ..place import AccountRegion
 from .definitions import CloudWatchAlarm
 from .firing import build_alarm_trigger
 
-WRITER = ServiceName("cloudwatch")
-"""The service name under which alarm changes are logged. It is not one of the monitored services."""
 MAX_STATE_CHANGES = 500
 
 _NEW_STATE = re.compile(r"\bto (ALARM|OK)\b")
@@ -95,7 +94,7 @@ class AlarmHistory(WindowReader[tuple[LogRecord, ...]]):
         records = [
             LogRecord(
                 at=item.timestamp,
-                service=WRITER,
+                service=ALARM_WRITER,
                 level="WARN" if "to ALARM" in item.history_summary else "INFO",
                 message=f"alarm {item.alarm_name} of {', '.join(owners.get(item.alarm_name, ())) or 'no service'}: "
                 f"{item.history_summary}",
