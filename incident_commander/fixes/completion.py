@@ -27,14 +27,12 @@ async def complete_plan(plan: Plan, telemetry: Observations, environment: Enviro
         return plan.with_release(EarlierRelease(obstacle=reason)) if reason else plan
     if isinstance(executor, RoutingExecutor):
         executor = executor.choose_executor(action)
-    if not isinstance(executor, JournalExecutor):
-        return plan
     try:
         async with asyncio.timeout(MAX_COMPLETION_SECONDS):
-            if await _is_on_other_platform(action, executor, telemetry):
+            if isinstance(executor, JournalExecutor) and await _is_on_other_platform(action, executor, telemetry):
                 reason = _explain_missing_rollback(action, telemetry) or _explain_not_set_up(plan, action, environment)
                 return plan.with_release(EarlierRelease(obstacle=reason))
-            return await executor.complete_plan(plan, telemetry)
+            return await executor.complete_plan(plan, telemetry) if isinstance(executor, JournalExecutor) else plan
     except TimeoutError:
         reason = f"The earlier release of {action.target} could not be read in time. Investigate again."
         return plan.with_release(EarlierRelease(obstacle=reason))
@@ -42,9 +40,8 @@ async def complete_plan(plan: Plan, telemetry: Observations, environment: Enviro
 
 async def _is_on_other_platform(action: Action, executor: JournalExecutor, telemetry: Observations) -> bool:
     """Return whether an executor that offers every target lacks this one, and another platform is known to have it."""
-    if not executor.any_target or has_workload(telemetry.clusters, action.target):
-        return False
-    if not any(place.service == action.target for place in list_service_places(telemetry)):
+    is_located = any(place.service == action.target for place in list_service_places(telemetry))
+    if not executor.any_target or not is_located or has_workload(telemetry.clusters, action.target):
         return False
     try:
         await executor.look_up_places(action)

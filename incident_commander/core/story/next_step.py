@@ -132,9 +132,10 @@ def _advise_after_written_fix(fix: StoryFix) -> str:
 def _advise_manual_fix(fix: StoryFix, plan: Plan | None) -> str:
     """Advise a person to apply a fix that has not run, with the warnings that its approver would have read."""
     if plan and plan.action and plan.action.obstacle:
-        by_hand = _RESTORE_BY_HAND if plan.action.name == "rollback" else _APPLY_BY_HAND
         # If a tool would undo the fix at once, the obstacle ends with the change to make in the code.
-        return read_from_mark(plan.action.obstacle, "drift") or by_hand
+        return read_from_mark(plan.action.obstacle, "drift") or (
+            _RESTORE_BY_HAND if plan.action.name == "rollback" else _APPLY_BY_HAND
+        )
     if has_kind(fix.reason, "fix_would_fail"):
         return "Correct what the dry run has found and investigate again, or fix the cause by hand."
     advice = "Check the evidence, and apply this fix yourself if you agree with it."

@@ -45,16 +45,15 @@ def plan_change_undo(blamed: Blamed, since: float, account: InspectedAccount) ->
     if blamed.change.kind == "deploy":
         # A function without an alias has no release to return to, but a blamed setting can be restored by itself.
         lacks_alias = resource.kind == "lambda_function" and resource.is_current and not _alias_of(resource)
-        restore = _plan_edit_undo(blamed, account) if lacks_alias and blamed.edit else None
+        restore = _plan_edit_undo(blamed, resource, account) if lacks_alias and blamed.edit else None
         return restore or _rolling_back(blamed, account)
     # A function's setting reaches an alias only with a release, and only a rollback takes it back.
     if _alias_of(resource) and (release := find_recent_release([resource], since, account)):
         return _rolling_back(release, account)
-    return _plan_joint_restore(blamed, account) or _plan_edit_undo(blamed, account)
+    return _plan_joint_restore(blamed, account) or _plan_edit_undo(blamed, resource, account)
 
 
-def _plan_edit_undo(blamed: Blamed, account: InspectedAccount) -> Undoing | None:
-    resource = blamed.resource
+def _plan_edit_undo(blamed: Blamed, resource: Resource, account: InspectedAccount) -> Undoing | None:
     edit = _find_edit_to_restore(blamed)
     if edit is None or edit.before is None or is_edit_corrected(edit, resource):
         return None

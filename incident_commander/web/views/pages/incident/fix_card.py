@@ -271,10 +271,10 @@ def _may_order(record: IncidentRecord, fix: StoryFix) -> bool:
     """Return whether an order could run a blocked fix. It replaces the vote and the trust level, but no setting."""
     if fix.state != "blocked" or fix.plan is None or fix.remedy_place not in ("trust", "why"):
         return False
-    if has_kind(fix.reason, "fix_would_fail"):
-        return False
     possible = (plan for plan in record.plans if not any(action.obstacle for action in plan.actions))
-    return any(plan.digest == fix.plan and not plan.steps for plan in possible)
+    return any(plan.digest == fix.plan and not plan.steps for plan in possible) and not has_kind(
+        fix.reason, "fix_would_fail"
+    )
 
 
 def _find_model_steps(record: IncidentRecord) -> str:
