@@ -25,14 +25,17 @@ def keep_known_cause(record: IncidentRecord, case: Case, found: Diagnosis) -> Di
     # A declared problem has no monitor that could show its end.
     is_over = case.has_cleared and not any(alert.is_declared for alert in case.alerts)
     if found.cause is None and was_release_replaced(record, case):
-        known = _remove_rollback_advice(known)
-        is_kept = True
-    elif found.cause is None:
+        return _with_gaps_of(_remove_rollback_advice(known), found)
+    if found.cause is None:
         is_kept = is_over or _has_lost_evidence(known.cause, case)
     else:
         is_other = (found.cause.service, found.cause.fault) != (known.cause.service, known.cause.fault)
         is_kept = is_over and is_other and not case.hints
-    return known.updated({"gaps": found.gaps, "late_records": found.late_records}) if is_kept else None
+    return _with_gaps_of(known, found) if is_kept else None
+
+
+def _with_gaps_of(known: Diagnosis, found: Diagnosis) -> Diagnosis:
+    return known.updated({"gaps": found.gaps, "late_records": found.late_records})
 
 
 def was_release_replaced(record: IncidentRecord, case: Case) -> bool:

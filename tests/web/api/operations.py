@@ -96,7 +96,7 @@ class MockedOperations(Operations):
             labels.side_effect = UnknownIncident("there is no such incident")
         self.memory.correct.side_effect = _correct
         self.orders.give.side_effect = UnknownIncident("there is no such incident")
-        self.orders.database = Mock(write=Mock(side_effect=UnknownIncident("there is no such incident")))
+        self.orders.database = Mock(read=Mock(side_effect=UnknownIncident("there is no such incident")))
         self.fix_ahead.start.side_effect = UnknownIncident("there is no such incident")
         self.action_items.tracker = ""
         self.personal_channels.entries.return_value = self.personal_channels.list_expired_devices.return_value = ()
