@@ -483,6 +483,10 @@ class Environment:
     offers_copies: Callable[[], bool] = lambda: True
 
 
+class EnvironmentClosed(Exception):
+    """Raised when a demo run's simulation has been stopped. To continue, request the run's environment again."""
+
+
 class UnknownDemoRun(Exception):
     """Raised when no demo run has the given ID."""
 

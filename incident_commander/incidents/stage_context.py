@@ -4,6 +4,7 @@ ledger.
 
 import time
 from collections.abc import Awaitable, Callable, Collection, Iterable
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Literal
 
@@ -18,7 +19,7 @@ from incident_commander.core.fixes.approval_options import find_model_option
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.plan import Plan
 from incident_commander.core.incident import Incident, IncidentStatus, Stage
-from incident_commander.core.ports import Environment, Environments
+from incident_commander.core.ports import Environment, EnvironmentClosed, Environments
 from incident_commander.core.reason_codes import CodedReason, ReasonCode
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.store import Database, Unit
@@ -244,7 +245,8 @@ class StageContext:
         """Advance the incident's clock by the stage's assumed duration, then write the remaining events."""
         # A real stage has none. Waiting for its start would take hours after the clock was set back.
         if charged := self.environment.stage_seconds.get(self.stage):
-            await self.environment.clock.advance_to(self.began_at + timedelta(seconds=charged))
+            with suppress(EnvironmentClosed):  # The demo run was reset, so the next stage closes the incident.
+                await self.environment.clock.advance_to(self.began_at + timedelta(seconds=charged))
         now = await self.environment.clock.now()
         finished = {
             "stage": self.stage,

@@ -2,7 +2,7 @@
 
 The shop runs without its topology file. The built-in checks then cannot tell that storefront calls checkout, so they
 find no cause, and the only fix to approve is the model's. They do suspect the release, with a probability that depends
-on when the samples were taken. But no probability replaces the missing link, so the diagnosis agent always objects.
+on when the samples were taken. But no probability replaces the missing link, so the diagnosis agent always abstains.
 
 A Claude model wrote shop_model_answers.json when it was given the requests of one such run. Live telemetry differs in
 each run, so the answers are served in order, whatever the request says. They still pass through the endpoint client and
@@ -115,7 +115,7 @@ def test_a_models_proposal_is_approved_on_the_phone_and_verified(night, axe):
     approve = page.get_by_role("button", name="Approve as ana")
     for shown in ("Proposed by the model", "Roll back release 1.1", "Approve as ana"):
         expect(page.get_by_text(shown).first).to_be_in_viewport(ratio=1)
-    expect(page.locator(".option")).to_contain_text("The diagnosis agent objects")
+    expect(page.locator(".option")).not_to_contain_text("objects")
     assert (axe(page), events("action.requested")) == ([], [])
     approve.click()
     expect(page.locator("#approved")).to_contain_text("ana approved")
@@ -130,6 +130,8 @@ def test_a_models_proposal_is_approved_on_the_phone_and_verified(night, axe):
     assert axe(page) == []
     (asked,), (order,) = events("approval.requested"), events("order.given")
     assert (asked["payload"]["proposal"]["number"], order["payload"]["proposal"], order["actor"]) == (1, 1, "ana")
+    stances = {opinion["agent"]: opinion["stance"] for opinion in asked["payload"]["proposal"]["opinions"]}
+    assert stances["diagnosis"] == "abstains"
     assert {each["payload"]["met"] for each in events("check.judged")} == {True}
     assert night.shop.log.read_text().count("Rolled back checkout from 1.1 to 1.0.") == 1
 

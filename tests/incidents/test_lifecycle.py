@@ -1,6 +1,7 @@
 """Whatever fails, an accepted alert's incident gets its response, and the response comes to an end."""
 
 import asyncio
+import logging
 import re
 from datetime import timedelta
 
@@ -194,3 +195,23 @@ async def test_what_is_under_way_when_the_commander_stops_is_cut_off_before_the_
         (incident_id,) = await post(serving, {"alertname": "HighErrorRatio", "service": "checkout"})
         await asyncio.wait_for(reading.wait(), 180)
     assert cut_off == [incident_id]
+
+
+async def test_a_reset_at_the_end_of_a_stage_is_not_logged_as_a_failure(home: Home, monkeypatch, caplog) -> None:
+    finish = StageContext.finish
+
+    async def reset_and_finish(context, following):
+        if context.stage == "diagnose" and not await context.environment.is_shut_down():
+            await serving.company.reset()
+        await finish(context, following)
+
+    monkeypatch.setattr(StageContext, "finish", reset_and_finish)
+    async with commander(home) as serving:
+        logging.getLogger("dbos").addHandler(caplog.handler)
+        try:
+            run = await serving.operations.start_scenario("database_cascade", 2)
+            record = await ended(serving, await begun(serving, run.id, "detect"))
+        finally:
+            logging.getLogger("dbos").removeHandler(caplog.handler)
+    assert record.incident.status == "closed"
+    assert [line.getMessage() for line in caplog.records if line.exc_info] == []

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from incident_commander.core.fixes.plan import Action, Receipt
+from incident_commander.core.ports import EnvironmentClosed
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,10 +42,6 @@ class Recall:
 
 
 Message = Advance | Execute | Recall
-
-
-class EnvironmentClosed(Exception):
-    """The simulation has been stopped. To continue, request the run's environment again."""
 
 
 class SimulationQueue:

@@ -9,7 +9,7 @@ from typing import TypeVar
 from incident_commander.core.base import JsonObject
 from incident_commander.core.demo import DemoRun, JournalEntry
 from incident_commander.core.fixes.plan import Action, Receipt
-from incident_commander.core.ports import ActionFailed
+from incident_commander.core.ports import ActionFailed, EnvironmentClosed
 
 from .action_effects import ImpossibleInSimulation
 from .alarms import Alarms, Stamp, build_alarm_webhook_body
@@ -18,7 +18,7 @@ from .hindsight.rehearsal import SIMULATED
 from .runs import Runs
 from .signals.logs import generate_scrape_logs
 from .signals.traces import generate_scrape_spans
-from .simulation_requests import Advance, EnvironmentClosed, Execute, SimulationQueue
+from .simulation_requests import Advance, Execute, SimulationQueue
 from .state import TICK_SECONDS
 from .world import World
 

@@ -11,12 +11,11 @@ import pytest
 from incident_commander.core.base import JsonObject, RunId, ServiceName
 from incident_commander.core.demo import DemoRun, TrueCause
 from incident_commander.core.fixes.plan import Action
-from incident_commander.core.ports import ActionFailed, Environment, UnknownDemoRun
+from incident_commander.core.ports import ActionFailed, Environment, EnvironmentClosed, UnknownDemoRun
 from incident_commander.core.telemetry import Window
 from incident_commander.demo.simulator import DemoCompany
 from incident_commander.demo.simulator.forces import Force
 from incident_commander.demo.simulator.scenarios import Scenario, ScenarioEpisode, ScenarioVariant
-from incident_commander.demo.simulator.simulation_requests import EnvironmentClosed
 from incident_commander.demo.simulator.world import World
 
 from .worlds import Office, office

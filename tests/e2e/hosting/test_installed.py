@@ -20,7 +20,7 @@ from .conftest import TOOLS, run
 pytestmark = [pytest.mark.e2e, pytest.mark.full, pytest.mark.timeout(1200)]
 
 MAX_BYTES_WITHOUT_EXTRAS = 500e6
-"""The limit for an environment without extras, including its bytecode."""
+"""The limit for the pinned requirements without extras and the package, including their bytecode."""
 MAX_RELEASE_BYTES = 750e6
 """The same with the extras `ai` and `kubernetes`, which a release's requirements and the image include."""
 MAX_CHECKOUT_BYTES = 1050e6
@@ -109,7 +109,6 @@ def test_a_git_url_builds_its_own_pages(user, checkout, installer):
     package = f"incident-commander @ git+file://localhost{checkout}"  # older versions of pipx require a host
     if installer == "pip":
         command = [user.install_with_pip(package)]
-        assert user.measure_bytes("Without extras", user.home / "venv") < MAX_BYTES_WITHOUT_EXTRAS
     elif installer == "pipx":
         user.run(require_program("pipx"), "install", package)
         command = [user.home / ".local/bin/incident-commander"]
