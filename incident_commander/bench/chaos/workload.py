@@ -69,11 +69,12 @@ class ChaosWorkload:
         sending.result()
 
     def begin_action(self) -> None:
-        """Start a demo incident, approve its plan, and return when its action has been requested."""
+        """Start a demo incident, approve its plan, and return when its action has been requested and announced."""
         site = self._site
         started = site.post("/api/incidents/demo", {"scenario": "storage_failure", "seed": 1, "approver": "person"})
         self.run = started.json()["run_id"]
         (asked,) = wait_until(lambda: site.get("/api/approvals").json()["approvals"], START_SECONDS, "a plan")
         incident = f"/api/incidents/{asked['incident_id']}"
         site.post(f"{incident}/approval", {"plan": asked["plan"], "answer": "approved"})
-        wait_until(lambda: '"action.requested"' in site.get(f"{incident}/timeline").text, START_SECONDS, "the action")
+        # A demo's updates bypass the outbox, so a fault before this one is recorded would repeat it.
+        wait_until(lambda: "Fix in progress" in site.get(f"{incident}/timeline").text, START_SECONDS, "the action")
