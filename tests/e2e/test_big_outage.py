@@ -188,7 +188,7 @@ def resolve_and_assign_follow_ups(outage, ben, axe):
     postmortem = outage.go(ben, f"{outage.path}?tab=postmortem").locator("#postmortem")
     for told in (FOLLOW_UP, "Owner: Cleo.", "handed the incident over to Ben", "Update by Cleo", "gateway"):
         expect(postmortem).to_contain_text(told)
-    expect(postmortem).not_to_contain_text("All payments fail.")
+    expect(postmortem).to_contain_text("Public update by Cleo, corrected later: All payments fail.")
     expect(postmortem.locator("img, i")).to_have_count(0)
     do(ben, ["Add a follow-up"], {"Task": "Refund the customers", "Owner": "Ben"}, "Saved")
     expect(postmortem).to_contain_text("Refund the customers")
