@@ -83,7 +83,7 @@ def _after_revocation(account: str, unreachable: str) -> ChannelLoss:
 
 def _still_in_routes(person: str) -> ChannelLoss:
     warning = (
-        f"A revocation does not stop the pages to the channels of {person}, but they can no longer acknowledge them. "
-        "Replace them in the schedules and routes on the On call page."
+        f"After a revocation, pages still go to the channels of {person}, who can no longer acknowledge them. "
+        "Replace this person in the schedules and routes on the On call page."
     )
     return ChannelLoss(warning, warning)

@@ -66,7 +66,7 @@ async def test_somebody_who_keeps_a_channel_is_not_reported_as_unreachable(team)
     await team.member("responder", "Ben")
     await team.channels.add_device("Ben", "Phone", Subscription(**NEW))
     (before,) = (await team.operator.get("/api/people/Ben/warnings")).json()["revoke"]
-    assert before.startswith("A revocation does not stop the pages to the channels of ben")
+    assert before.startswith("After a revocation, pages still go to the channels of ben")
     for name in ("Ana", "Ben"):
         assert (await invite(team, name))["warnings"][0].endswith("(Phone). They must add each device again.")
     assert (await team.operator.delete("/api/people/Ben")).json()["warnings"] == [before]
