@@ -42,3 +42,12 @@ async def test_the_lead_is_told_once_without_being_paged(shop):
 async def test_a_lead_whose_role_does_not_cover_the_incident_is_not_told(shop):
     await shop.give_roles(cy="responder:cart")
     assert await shop.fire("Errors") == ["ben: CRITICAL, now worse, needs you"]
+
+
+async def test_the_lead_of_a_low_incident_is_told_when_it_begins_to_page(tmp_path):
+    async with team(tmp_path, '[[routes]]\nnotify = "ben"') as shop:
+        await shop.fire("Slow", "low")
+        await shop.acknowledge("Slow", "cy")
+        await shop.wait(120)
+        assert await shop.fire("Errors") == ["ben: CRITICAL, needs you", "cy: CRITICAL, needs you"]
+        assert not [line for line in await shop.wait(3600) if line.startswith("cy")]

@@ -221,9 +221,15 @@ def add_approver_envelopes(
     return [*(replace(envelope, approvers=names) for envelope in addressed), request]
 
 
-def build_team_envelopes(addressed: Sequence[Envelope], record: IncidentRecord, routing: Routing) -> list[Envelope]:
-    """Return the update about a higher severity for the lead and the responders, whom the routes may not include."""
-    worse = next((envelope for envelope in addressed if envelope.change == "worse"), None)
+def build_team_envelopes(
+    addressed: Sequence[Envelope], update: UpdateDecision, record: IncidentRecord, routing: Routing
+) -> list[Envelope]:
+    """Return the update about a higher severity for the lead and the responders, whom the routes may not include.
+
+    Nobody is notified of a low severity, so a rise from there is the incident's first message.
+    """
+    changes = ("worse", "new") if update.change == "new" else ("worse",)
+    worse = next((envelope for envelope in addressed if envelope.change in changes), None)
     if worse is None:
         return []
     team, incident = build_team(record), record.incident
@@ -233,8 +239,8 @@ def build_team_envelopes(addressed: Sequence[Envelope], record: IncidentRecord, 
         person = routing.directory.anybody(*find_aliases(member))
         if person and informed.isdisjoint(person.channels) and routing.may_read(person, incident):
             names += routing.select_quiet_channels(routing.list_ordinary_channels([person]))
-    update = Envelope("worse", worse.severity, False, {name: [] for name in names}, worse.condition)
-    return [update] if names else []
+    notice = Envelope(worse.change, worse.severity, False, {name: [] for name in names}, worse.condition)
+    return [notice] if names else []
 
 
 def build_model_envelopes(

@@ -140,7 +140,7 @@ async def prepare_dispatch(
             addressed = add_approver_envelopes(
                 addressed, find_approvers_to_page(record, paging, routing, channels, now), notified.severity
             )
-        addressed += build_team_envelopes(addressed, record, routing)
+        addressed += build_team_envelopes(addressed, update, record, routing)
         addressed = name_approvers_to_others(addressed, record, routing, before)
         opinion = history.model_opinion(may_be_firing=not record.has_ended_by_itself, voted_plan=record.voted_plan)
         addressed = mark_model_quotations(addressed, opinion, incident, routing, may_quote=may_quote_model)
