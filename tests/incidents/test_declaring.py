@@ -134,6 +134,9 @@ async def test_a_declaration_is_not_called_a_firing_alert(on_call):
         (alert,) = await unit.alerts.of_incident(found.incident_id)
     view, _ = build_alert_rule_rows([alert], {(alert.name, "checkout", "firing"): 1})
     assert view.title == "1 declaration"
+    paged = alert.updated({"name": "Errors", "source": "alertmanager", "fingerprint": "errors"})
+    counts = {(each.name, "checkout", "firing"): 1 for each in (alert, paged)}
+    assert build_alert_rule_rows([alert, paged], counts)[0].title == "1 firing alert and 1 declaration"
 
 
 @pytest.mark.parametrize(("title", "severity"), [("A label has a typo", "low"), ("Customers cannot pay", "critical")])

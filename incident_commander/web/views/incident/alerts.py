@@ -113,9 +113,11 @@ def build_alert_rule_rows(alerts: Sequence[Alert], counts: RuleCounts) -> tuple[
     total = sum(totals.values())
     left_out = total - sum(row.total for row in rows)
     noun = "firing alert" if firing else "alert"
-    is_declared = bool(latest) and all(alert.is_declared for alert in latest)
+    declared = sum(alert.is_declared for alert in latest)
+    kinds = {noun: total - declared, "declaration": declared}
+    title = " and ".join(text.format_count(count, kind) for kind, count in kinds.items() if count > 0)
     view = AlertsView(
-        title=text.format_count(total, "declaration" if is_declared else noun),
+        title=title or text.format_count(0, noun),
         labels=_labels(shared),
         more=f"{text.format_count(left_out, 'more alert')} of other rules" if left_out > 0 else "",
     )
