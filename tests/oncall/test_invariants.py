@@ -104,6 +104,12 @@ def test_the_invariants_hold_when_the_page_about_a_brief_alert_is_refused_after_
 
 
 @pytest.mark.usefixtures("long_computation")
+def test_the_invariants_hold_when_an_escalation_continues_in_another_incident():
+    start = ("two_teams_have_alerts", 0, "high", "high", None, False)
+    assert follow_history(Paging, start, ("time_passes", 300), ("regroup", "A", "C"), ("time_passes", 700))
+
+
+@pytest.mark.usefixtures("long_computation")
 def test_the_invariants_hold_in_every_case_of_the_steps_that_wait_or_take_turns():
     with_one_away = follow_history(
         StepOptions,

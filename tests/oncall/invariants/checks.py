@@ -63,7 +63,8 @@ class Checks(Model):
         if page.earlier:
             assert not all(self.firing[key].seen for key in causes), f"{page} was sent after an acknowledgement"
         is_urgent = any(self.rank(key) >= RANK["high"] for key in causes)
-        self._was_due(page, self.chain(escalation.route), is_urgent=is_urgent)
+        if escalation.follows_timetable:
+            self._was_due(page, self.chain(escalation.route), is_urgent=is_urgent)
         if self.in_trial():
             self.reached["a declared incident pages in a trial"] += 1
         if page.person == "kim":
@@ -90,7 +91,7 @@ class Checks(Model):
             assert (incident.ended_at, incident.taken_by) == (None, "")
             last = max(each.delivered_at or each.queued_at for each in escalation.pages.values())
             assert self.team.now - last < LONGEST_WAIT, f"{key} fires, and nobody has been paged since {last}"
-        if not escalation.is_handover:
+        if escalation.follows_timetable:
             # A medium-severity alert also waits for the agents, so only its failures are sure to move it on.
             late = Timetable(self.chain(route), escalation.pages, self.team.now if is_urgent else None, is_urgent).due()
             assert not late, f"{key} fires, and these pages are late: {late}"

@@ -254,6 +254,8 @@ class Model(RuleBasedStateMachine):
         ]
         outage_began_at = min((each.outage_began_at for each in outage), default=now)
         is_covered = any(each.acknowledged for each in outage)
+        if key in self.firing and self.firing[key].incident != incident:
+            self._note_move(self.firing[key].incident, incident, self.route(key, severity))
         self.firing[key] = Firing(severity, incident, now, outage_began_at, acknowledged=is_covered)
         self.firing[key].acknowledged_at = max(
             (other.acknowledged_at for other in outage if other.acknowledged), default=None
@@ -261,6 +263,12 @@ class Model(RuleBasedStateMachine):
         self.arrivals.add((incident, LABELS.get(key, {}).get("alertname", key)))
         if key == DECLARED:
             self.asked_by_hand.add(incident)
+
+    def _note_move(self, source, target, route):
+        """An escalation that has only just started has the same timetable, whether it continues or starts again."""
+        earlier, later = self.escalation(source, route), self.escalation(target, route)
+        if earlier and later:
+            later.was_moved |= earlier.was_moved or self.team.now - earlier.started_at > timedelta(seconds=1)
 
     def note_acknowledgement(self, key):
         """Note that the whole incident of an alert was acknowledged."""

@@ -189,7 +189,7 @@ class NextPage(Model):
     @invariant()
     def check(self):
         new, self.team.new_pages = self.team.new_pages, []
-        for page in new:
+        for page in (page for page in new if not page.escalation.is_fallback):
             assert self.escalation_in_progress in (None, page.escalation), f"{page} has started the escalation again"
             self.escalation_in_progress = page.escalation
         if new:

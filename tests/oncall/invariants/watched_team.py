@@ -9,7 +9,7 @@ from fastapi import FastAPI
 
 from incident_commander.core.oncall.notification import NAMED_PREFIX
 from incident_commander.core.oncall.responders import ESCALATION_PREFIX
-from incident_commander.oncall.decisions.fallback import get_route_key
+from incident_commander.oncall.decisions.fallback import FALLBACK, get_route_key
 from incident_commander.oncall.personal.providers import TwilioSender
 from incident_commander.oncall.personal.templates import ChannelTemplate
 from incident_commander.web.api.twilio import build_twilio_router
@@ -28,17 +28,25 @@ class Escalation:
     Attributes:
         route: The name in its route's `notify`, or the ID of a request for a responder.
         pages: Its pages, by their step and their contact.
+        was_moved: Whether it may continue an escalation that an alert has brought from another incident.
     """
 
     incident: str
     route: str
     is_request: bool
     started_at: datetime
+    is_fallback: bool
     pages: dict = field(default_factory=dict)
+    was_moved: bool = False
 
     @property
     def is_handover(self):
         return any(each.person == "zoe" for each in self.pages.values())
+
+    @property
+    def follows_timetable(self):
+        """`test_teams.py` checks the order of pages after a handover, and `test_merging.py` after a move."""
+        return not (self.is_handover or self.was_moved)
 
     def this_round(self, steps):
         """Return the pages of the newest pass through a chain with this number of steps."""
@@ -202,7 +210,7 @@ class WatchedTeam(AwayTeam):
             if is_request
             else "".join(json.loads(get_route_key(step.route))[0])
         )
-        new = Escalation(incident, route, is_request, step.started_at)
+        new = Escalation(incident, route, is_request, step.started_at, step.route.startswith(FALLBACK))
         return self.escalations.setdefault((incident, route, step.started_at), new)
 
 
