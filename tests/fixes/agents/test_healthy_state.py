@@ -72,7 +72,7 @@ def test_a_rollback_returns_to_the_revision_before_the_problem_and_says_what_els
     seen = alerted(shop, 9 if is_dated_by_alert else 1)
     defect, plans = diagnosis.examine(seen).diagnosis.defect, proposal(seen).plans
     assert defect.command.endswith("--to-revision=1")
-    assert "revision 2 caused the problem" in defect.fix
+    assert "revision 2 is faulty" in defect.fix
     assert [each[:4] for each in plans[0].action.arguments["reference"].split("..")] == ["rev2", "rev3"]
     assert plans[0].warnings == (
         "The rollback changes back cpu, memory.",

@@ -78,10 +78,7 @@ def add_rollback_fix(defect: DetectedDefect, app: App, rollout: BadRollout) -> D
 
 
 def _rollback_advice(app: App, rollout: BadRollout) -> str:
-    advice = (
-        f"Roll back {app.name} to revision {rollout.good.number}, because revision {rollout.bad.number} caused the "
-        "problem."
-    )
+    advice = f"Roll back {app.name} to revision {rollout.good.number}, because revision {rollout.bad.number} is faulty."
     later = [str(revision.number) for revision in rollout.later]
     if not later:
         return advice
