@@ -7,6 +7,7 @@ from incident_commander.core.base import Digest, IncidentId
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.event import INSTALLATION, Event, EventKind
 from incident_commander.core.fixes.plan import Authorisation, Plan
+from incident_commander.core.marks import has_kind
 from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
@@ -221,6 +222,8 @@ def _in_diagnosis(then: Diagnosis, now: Diagnosis) -> str:
         return "The diagnosis has changed."
     if now.cause and then.cause and build_defect_key(now.cause.defect) != build_defect_key(then.cause.defect):
         return "The defect in the cluster has changed."
+    if has_kind(now.next_question, "later_release") and not has_kind(then.next_question, "later_release"):
+        return RELEASE_REPLACED
     if {each.change for each in now.hypotheses if each.change} - {each.change for each in then.hypotheses}:
         return "There is a new change among the suspects."
     return "More services are affected." if now.cause and set(now.blast_radius) - set(then.blast_radius) else ""

@@ -7,10 +7,10 @@ SentenceKind = Literal[
     "drift", "unseen", "irreversible", "dry_run", "not_rehearsed", "policy_notice",
     # Reasons why no fix is proposed
     "fix_not_allowed", "fix_blocked", "fixes_declined", "no_fix_chosen", "fix_withdrawn", "no_evidence",
-    "fix_would_fail",
+    "fix_would_fail", "fix_outdated",
     # Findings, and data that is missing
     "continuing", "restatement", "no_resource_metrics", "missing_file", "unknown_file", "summary_failed", "outdated",
-    "no_log_lines",
+    "no_log_lines", "later_release",
     # The work of a model
     "draft", "nothing_found", "left_out", "too_large", "requests_differ", "writing_question", "fix_written",
     # System health
@@ -26,6 +26,7 @@ EARLIER_PATTERNS: dict[SentenceKind, str] = {
     "fix_blocked": r"^The configuration does not allow this fix yet\.",
     "fixes_declined": r"The model chose none of the possible actions\.$",
     "no_fix_chosen": r"No fix was chosen\.",
+    "fix_outdated": r"after this fix was proposed\.|has already recovered\.$|The (suspected cause|defect) has changed:",
     "continuing": r"It has not recovered\.",
     "restatement": r"^(No known fault in a dependency explains|Not explained by any fault observed in a dependency)",
     "no_resource_metrics": r"^There are no metrics of the CPU, memory or other resources of",

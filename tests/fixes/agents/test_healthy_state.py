@@ -192,7 +192,7 @@ def failing(service, minutes, share):
     )
 
 
-def reported(*deployments):
+def reported(*deployments, cart_errors=0.9):
     """The errors of web begin 12 minutes ago, and those of cart 5 minutes ago. The alert fires only after both."""
     web = failing("web", 12, 0.3)
     changes = tuple(
@@ -200,7 +200,7 @@ def reported(*deployments):
         for service, minutes, who in deployments
     )
     alert = AlertSignal("HighErrorRate", "web", ago(2), series=web, threshold=0.05, direction="above")
-    metrics = web, failing("cart", 5, 0.9)
+    metrics = web, failing("cart", 5, cart_errors)
     window = Window(start=ago(60), end=NOW)
     seen = Observations(window, ago(2), metrics=metrics, changes=changes, alerts=(alert,), topology=TOPOLOGY)
     found = diagnosis.diagnose_from_telemetry(seen, {"web": ago(2)})
@@ -218,6 +218,11 @@ def test_the_rollback_of_a_reported_deployment_names_the_later_one_that_it_undoe
     _, (plan,) = reported(("web", 12.2, "ben"), ("web", 7, "cleo"))
     assert plan.action.arguments["reference"] == "ben-1"
     assert plan.warnings == ("This also undoes the later deployment by cleo at 11:53 UTC.",)
+
+
+def test_the_advice_for_a_reported_deployment_says_that_a_later_one_has_replaced_it():
+    found, _ = reported(("web", 12.2, "ben"), ("web", 7, "cleo"), cart_errors=0.001)
+    assert found.diagnosis.next_question.startswith("The later release cleo-1 has replaced ben-1.")
 
 
 def test_a_suspected_release_of_argo_cd_is_reverted_in_git(monkeypatch):

@@ -1,11 +1,16 @@
 """Says what a responder should check or do next."""
 
 from incident_commander.core.diagnosis.findings import Defect, Hypothesis
-from incident_commander.core.marks import has_kind
+from incident_commander.core.marks import has_kind, mark_text
 from incident_commander.core.texts.diagnosis_texts import ASK_THE_DECLARER, CHECK_THE_ALERT
 from incident_commander.core.texts.fault_texts import format_hypothesis_phrase, get_fault_text
 from incident_commander.core.texts.wording import join_with_and
-from incident_commander.diagnosis.changes.reverting import describe_revert_step, format_change_reference
+from incident_commander.diagnosis.changes.overwriting import find_later_releases
+from incident_commander.diagnosis.changes.reverting import (
+    describe_revert_step,
+    format_change_reference,
+    list_release_reports,
+)
 from incident_commander.diagnosis.meaning.observation_kinds import get_observation_kind
 
 from ..confidence import LIKELY, Confidence
@@ -86,7 +91,7 @@ def _main_step(ranking: Ranking, confidence: Confidence, context: CauseContext) 
         describe_observation_step(top, context)
         or _step_for_missing_telemetry(top, confidence, context.reading)
         or _step_for_open_question(top, ranking, confidence, context.reading)
-        or _step_for_cause(top, ranking)
+        or _step_for_cause(top, ranking, context.reading)
     )
 
 
@@ -135,11 +140,16 @@ def _step_for_open_question(top: Hypothesis, ranking: Ranking, confidence: Confi
     return f"{check_logs} There are no metrics of its CPU, memory or other resources, so check those too."
 
 
-def _step_for_cause(top: Hypothesis, ranking: Ranking) -> str:
+def _step_for_cause(top: Hypothesis, ranking: Ranking, reading: IncidentReading) -> str:
     for rival in ranking.hypotheses:
         if rival.service != top.service and rival.probability >= _MIN_RIVAL_PROBABILITY:
             return f"Rule out {format_hypothesis_phrase(rival)}, which is also a possible cause."
     if top.change is not None:
+        reports = list_release_reports(top, reading.telemetry.changes)
+        if reports and (later := find_later_releases(reports[0], reading.telemetry.changes)):
+            newest, faulty = format_change_reference(later[-1].reference), format_change_reference(top.change)
+            replaced = mark_text("later_release", f"The later release {newest} has replaced {faulty}.")
+            return f"{replaced} Check whether {top.service} has recovered before you roll anything back."
         return (
             f"Check that {top.service} recovers once {format_change_reference(top.change)} is rolled back, and find "
             "out which test would have caught the problem."
