@@ -1,6 +1,7 @@
 """A release that corrects a faulty one does not take its place as the cause."""
 
 from dataclasses import replace
+from datetime import timedelta
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -9,15 +10,18 @@ import pytest
 from incident_commander.core.story import build_story
 from incident_commander.fixes.agents.case import Case
 from incident_commander.fixes.agents.diagnosis import examine
+from incident_commander.incidents import follow_up, lifecycle
 from incident_commander.incidents.known_cause import keep_known_cause
+from incident_commander.web.views.incident.findings import build_hypothesis_rows
+from incident_commander.web.views.why.fix import list_runnable_fixes
 from tests.core.store.databases import sqlite_home
 from tests.core.story.ledgers import Ledger
 from tests.fixes.agents.test_healthy_state import ago, alerted, replace_pod
 from tests.oncall.outage import write_body
 from tests.platforms.kubernetes.defects.shop import Shop
 
-from .serving import handed_over, post
-from .test_recheck import LABELS, Watched
+from .serving import first, handed_over, post
+from .test_recheck import LABELS, POLICY, Watched
 
 
 def observe_cart(*, corrected_minutes_ago: int | None = None, still_crashes: bool = False) -> Case:
@@ -30,6 +34,14 @@ def observe_cart(*, corrected_minutes_ago: int | None = None, still_crashes: boo
         shop.crash("cart", "panic: the ledger is closed")
     case = alerted(shop, 9)
     return replace(case, alerts=tuple(alert.updated({"starts_at": ago(9)}) for alert in case.alerts))
+
+
+def deploy_correction(watched: Watched) -> None:
+    case = observe_cart(corrected_minutes_ago=8)
+    *earlier, correction = case.observations.changes
+    changes = (*earlier, correction.updated({"at": watched.serving.database.now()}))
+    corrected = replace(case, observations=replace(case.observations, changes=changes))
+    watched.shop = SimpleNamespace(case=lambda: corrected)
 
 
 @pytest.mark.parametrize(
@@ -55,11 +67,7 @@ async def test_nobody_is_advised_to_roll_back_a_corrective_release(
         known = build_story(record).cause
         assert "rollout undo" in write_body(record)
 
-        case = observe_cart(corrected_minutes_ago=8)
-        *earlier, correction = case.observations.changes
-        changes = (*earlier, correction.updated({"at": watched.serving.database.now()}))
-        corrected = replace(case, observations=replace(case.observations, changes=changes))
-        watched.shop = SimpleNamespace(case=lambda: corrected)
+        deploy_correction(watched)
         assert await watched.half_an_hour_later() == "A later release has replaced the faulty one."
         record = await watched.record()
         assert build_story(record).cause == known
@@ -67,3 +75,30 @@ async def test_nobody_is_advised_to_roll_back_a_corrective_release(
         message = write_body(record)
         assert [words for words in ("Roll back", "rollout undo") if words in message] == []
         assert await watched.half_an_hour_later() == ""
+
+
+@pytest.mark.usefixtures("processes")
+async def test_nobody_is_advised_to_run_a_rollback_that_was_withdrawn(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watched, policy = Watched(monkeypatch, SimpleNamespace(case=observe_cart)), tmp_path / "policy.toml"
+    watched.set_up_fixes()
+    monkeypatch.setattr(lifecycle, "_LISTEN", timedelta(milliseconds=50))
+    monkeypatch.setattr(lifecycle, "is_due", lambda *_: True)
+    monkeypatch.setattr(follow_up, "APART", timedelta(minutes=10))
+    policy.write_text(POLICY.format("needs_approval").replace("scale_out", "rollback"))
+
+    async def asked() -> object:
+        return (await watched.record()).request
+
+    async with watched.served(sqlite_home(tmp_path), policy_file=policy):
+        (watched.id,) = await post(watched.serving, {**LABELS, "service": "cart"})
+        await first(watched.serving, asked)
+        deploy_correction(watched)
+        withdrawn = await handed_over(watched.serving, watched.id)
+        await watched.half_an_hour_later()
+        for record, step in ((withdrawn, "Check whether"), (await watched.record(), "Check that the alerts")):
+            story = build_story(record)
+            assert (story.fix.plan, story.next_step.text[: len(step)]) == (None, step)
+            assert "rollout undo" not in f"{write_body(record)} {build_hypothesis_rows(record)}"
+            assert list_runnable_fixes(record, story, watched.serving.database.now()) == ()

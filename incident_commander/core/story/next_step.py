@@ -14,7 +14,7 @@ from ..texts.wording import add_full_stop, format_as_one_line
 from .fix_purpose import describe_other_cause
 from .fix_run import find_plan
 from .model import IN_PROGRESS, StoryCause, StoryFix, StoryGroup, StoryStep
-from .obstacles import is_model_working
+from .obstacles import is_model_working, was_overtaken
 
 MAX_STEP_CHARACTERS = 1200
 """A limit for absurd input only. A next step that is cut short cannot be followed."""
@@ -150,6 +150,8 @@ def _suggest_next_look(record: IncidentRecord, cause: StoryCause) -> str:
     diagnosis = record.accepted_diagnosis
     if advise_on_followed_fixes(record) == OVERWRITTEN_ADVICE:
         return OVERWRITTEN_ADVICE
+    if was_overtaken(record, "diagnosis.made"):
+        return "Check whether the problem remains. If it does, investigate again."
     if cause.found_by == "person":
         return "Fix the cause by hand."
     if cause.found_by == "model" and (cause.disagreement or diagnosis is None or diagnosis.cause is None):

@@ -6,7 +6,7 @@ from typing import Literal, NamedTuple
 from ..base import Digest
 from ..diagnosis.findings import Defect
 from ..earlier_wording.reasons import lacks_source, read_event_reason
-from ..event import Event
+from ..event import Event, EventKind
 from ..fixes.plan import TRUST_RULE, ApprovalAnswer, Authorisation, Plan
 from ..fixes.setbacks import was_decided_again
 from ..fixes.steps import has_all_steps_of
@@ -53,6 +53,9 @@ def find_blocked_fix(record: IncidentRecord, run: FixRun | None) -> StoryFix | N
         return _build_without_fix(newest.reason, newest.place)
     if newest.answer != "approved" and (rejected := _find_rejection(record, newest.plan, obstacles)):
         return rejected
+    if has_kind(newest.reason, "fix_outdated") or _is_rollback_outdated(record, newest.event):
+        summary = f"This fix was withdrawn: {text.describe_plan(newest.plan)}."  # Without a plan, nobody is offered it.
+        return StoryFix(state="blocked", summary=summary, reason=_format_reason(newest.reason))
     return StoryFix(
         state="blocked",
         description=text.describe_plan(newest.plan),
@@ -60,6 +63,13 @@ def find_blocked_fix(record: IncidentRecord, run: FixRun | None) -> StoryFix | N
         reason=_format_reason(newest.reason),
         remedy_place=newest.place,
     )
+
+
+def was_overtaken(record: IncidentRecord, kind: EventKind) -> bool:
+    """Return whether a fix was stopped after the newest event of a kind, because its system changed or recovered."""
+    newest = record.latest(kind)
+    later = (event for event in _list_escalations(record) if newest is None or event.sequence > newest.sequence)
+    return any(has_kind(read_event_reason(event), "fix_outdated") for event in later)
 
 
 def explain_missing_fix(record: IncidentRecord, cause: StoryCause) -> StoryFix:
@@ -141,9 +151,9 @@ def _list_agents_obstacles(record: IncidentRecord) -> Iterator[_Obstacle]:
         yield obstacle
 
 
-def _is_rollback_outdated(record: IncidentRecord, vote: Event) -> bool:
-    """Return whether the defect called for a rollback at the time of a vote, and no longer calls for the same one."""
-    earlier = tuple(made for made in record.of_kind("diagnosis.made") if made.sequence < vote.sequence)
+def _is_rollback_outdated(record: IncidentRecord, event: Event) -> bool:
+    """Return whether the defect called for a rollback at the time of an event, and no longer calls for the same one."""
+    earlier = tuple(made for made in record.of_kind("diagnosis.made") if made.sequence < event.sequence)
     diagnoses = IncidentRecord(record.incident, earlier).diagnosis, record.diagnosis
     then, now = (diagnosis.defect if diagnosis else None for diagnosis in diagnoses)
     return then is not None and now is not None and then.rollout not in ("", now.rollout)

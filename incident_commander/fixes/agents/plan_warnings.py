@@ -8,6 +8,7 @@ from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.fixes.restore_diffs import CUT_NOTE
 from incident_commander.core.kubernetes import Workload
 from incident_commander.core.kubernetes.revisions import parse_rollback_reference
+from incident_commander.core.marks import mark_text
 from incident_commander.core.privacy.secret_patterns import HIDDEN
 from incident_commander.core.telemetry import Change, Observations
 from incident_commander.core.texts.messages import format_shortened_list
@@ -64,7 +65,8 @@ def find_new_overwrite(plan: Plan, telemetry: Observations, found: Diagnosis | N
         if step.action and may_overwrite_changes(step.action):
             warning = _overwritten(step.cure, step.action, telemetry, found.defect if found else None)
             if warning not in ("", *plan.warnings, *step.warnings):
-                return f"There was another change to {step.action.target} after this fix was proposed. {warning}"
+                changed = f"There was another change to {step.action.target} after this fix was proposed."
+                return f"{mark_text('fix_outdated', changed)} {warning}"
     return ""
 
 

@@ -10,6 +10,7 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.event import AgentRun
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Plan, Receipt
 from incident_commander.core.fixes.verdict import FixVerdict, is_decisive, is_harm
+from incident_commander.core.marks import mark_text
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, StoryStep
 from incident_commander.core.telemetry import MetricSeries
@@ -73,7 +74,7 @@ async def register_checks(context: StageContext, plan: Plan) -> str:
     is_risk = context.incident.risk is not None
     if not is_risk and await asyncio.to_thread(verification.has_already_recovered, plan.checks, series, now, clusters):
         promised = next(each.check for each in registered if not each.check.guard)
-        return f"{check_subject(promised)} has already recovered."
+        return mark_text("fix_outdated", f"{check_subject(promised)} has already recovered.")
     await note_registered_checks(context, plan, registered)
     return ""
 

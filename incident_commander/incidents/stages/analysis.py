@@ -5,6 +5,7 @@ from dataclasses import replace
 from incident_commander.alerts.grouping.upkeep import store_suspect_keys
 from incident_commander.core.diagnosis.findings import Diagnosis, Hypothesis
 from incident_commander.core.diagnosis.memory import NOTHING_RECALLED, Recalled
+from incident_commander.core.marks import mark_text
 from incident_commander.core.ports import Environment
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts.diagnosis_texts import ONLY_A_TEST
@@ -155,7 +156,7 @@ class AnalysisStages(BaseStages):
         change = outdated or _change_of_cause(record.diagnosis.cause if record.diagnosis else None, cause)
         if not change:  # otherwise the check stays due, and starts the next investigation
             await note_check(self.database, record.incident.id, case.now)
-        return change
+        return change and mark_text("fix_outdated", change)
 
     async def _stop_with_known_cause(self, context: StageContext, case: Case, kept: Diagnosis) -> Next:
         """Record the known cause again, and leave the incident to a person without proposing a fix."""

@@ -5,6 +5,7 @@ from incident_commander.core.marks import has_kind
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story
 from incident_commander.core.story.next_step import is_lead_under_investigation
+from incident_commander.core.story.obstacles import was_overtaken
 from incident_commander.core.texts.wording import format_as_one_line
 
 from .subject import determine_incident_phase
@@ -18,11 +19,12 @@ def find_defect_to_fix(record: IncidentRecord, story: Story) -> Defect | None:
     """Return the defect that a person could fix by hand.
 
     There is none while a fix is under way, after a fix has failed, if the story tells another cause, if a person
-    denied the fix for it, if a tool may undo it at once, or while a model investigates a mere lead.
+    denied the fix for it, if a tool may undo it at once, if the system has changed since the diagnosis, or while a
+    model investigates a mere lead.
     """
     is_idle = not story.is_over and determine_incident_phase(record) != "acting"
     is_waiting = is_idle and story.fix.state in ("investigating", "blocked", "approve")
-    diagnosis = record.accepted_diagnosis if is_waiting else None
+    diagnosis = record.accepted_diagnosis if is_waiting and not was_overtaken(record, "diagnosis.made") else None
     if diagnosis is None or (defect := diagnosis.defect) is None or is_lead_under_investigation(record, story.cause):
         return None
     is_replaced = story.cause.found_by == "person" or (story.cause.found_by == "model" and story.cause.disagreement)

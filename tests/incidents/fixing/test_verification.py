@@ -158,6 +158,7 @@ async def test_what_came_back_by_itself_before_the_action_is_left_alone(tmp_path
         record = await world.run()
         assert (record.incident.status, world.hands.asked) == ("escalated", [])
         assert await reason(world) == ("No action was taken. Latency p99 of orders has already recovered.")
+        assert build_story(record).next_step.text.startswith("Check whether the problem remains.")
 
 
 async def test_checks_do_not_wait_for_a_clock_that_was_set_back(tmp_path: Path) -> None:

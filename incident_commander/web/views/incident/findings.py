@@ -7,6 +7,7 @@ from typing import Literal
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import Defect, Evidence, Hypothesis, Prediction, PredictionOutcome
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.story.obstacles import was_overtaken
 from incident_commander.core.telemetry import Gap, MetricTrace
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.diagnosis_texts import (
@@ -117,6 +118,8 @@ def build_hypothesis_rows(record: IncidentRecord, traces: Sequence[MetricTrace] 
     if diagnosis is None:
         return ()
     rows = [_hypothesis(hypothesis, hypothesis == diagnosis.cause, traces) for hypothesis in diagnosis.hypotheses]
+    if was_overtaken(record, "diagnosis.made"):
+        rows = [row.updated({"defect": row.defect.updated({"fix": "", "command": ""})}) for row in rows]
     if cause := diagnosis.cause:
         title, probability = format_capitalised_title(diagnosis), text.format_probability(cause.probability)
         fault = "" if cause.fault == "unknown" else rows[0].fault

@@ -12,6 +12,7 @@ from incident_commander.core.story import Story
 from incident_commander.core.story.fix_purpose import is_fix_for_cause
 from incident_commander.core.story.fix_run import find_newest_run, find_plan
 from incident_commander.core.story.model import IN_PROGRESS
+from incident_commander.core.story.obstacles import was_overtaken
 
 from ..incident.decision import ActionView, CheckRow, build_action_view, check_rows
 from ..ops import OpsView
@@ -36,7 +37,12 @@ def build_fix_details(record: IncidentRecord, story: Story, runnable: tuple[str,
 
 def list_runnable_fixes(record: IncidentRecord, story: Story, now: datetime) -> tuple[str, ...]:
     """Return the digests of the agents' fixes that a person can start. One that awaits approval is approved instead."""
-    if story.is_over or story.fix.state in IN_PROGRESS or record.is_acting(now):
+    if (
+        story.is_over
+        or story.fix.state in IN_PROGRESS
+        or record.is_acting(now)
+        or was_overtaken(record, "plans.proposed")
+    ):
         return ()
     offered = [option.plan for option in list_open_options(record)]
     refused = story.fix.plan if has_kind(story.fix.reason, "fix_would_fail") else None
