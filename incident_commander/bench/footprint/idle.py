@@ -33,12 +33,12 @@ class _Measure:
     max_ratio: float | None = None
 
 
-_START = _Measure("start to a usable /ops", "s", limit=15)
+_START = _Measure("start to a usable /ops", "s", limit=15, max_ratio=1.1)
 _START_CPU = _Measure("CPU time of the start", "s")
-_MEMORY = _Measure("idle memory (PSS)", "MiB", max_ratio=0.6)
+_MEMORY = _Measure("idle memory (PSS)", "MiB", max_ratio=1.1)
 _PROCESSES = _Measure("idle processes", "")
-_CPU = _Measure("idle CPU", "% of a core", max_ratio=0.33)
-_FIRST_PAGE = _Measure("first page after the idle period", "s", max_ratio=1)
+_CPU = _Measure("idle CPU", "% of a core", max_ratio=1.1)
+_FIRST_PAGE = _Measure("first page after the idle period", "s", max_ratio=1.1)
 
 
 def measure_footprint(

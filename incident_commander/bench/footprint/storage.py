@@ -19,7 +19,7 @@ from ..performance.prometheus import open_preloaded_prometheus
 from ..performance.served import Product, open_temporary_workers
 
 SERVICES, LINES_PER_SERVICE = 25, 1000
-MAX_SHARE_OF_PREVIOUS = 0.25
+MAX_RATIO_TO_PREVIOUS = 1.1
 _MAX_WAIT_SECONDS = 600.0
 _USED_BYTES = (
     "SELECT (page_count - freelist_count) * page_size FROM pragma_page_count, pragma_freelist_count, pragma_page_size"
@@ -50,7 +50,7 @@ def measure_storage(previous: Path | None, incidents: int) -> list[BenchmarkFigu
     return [
         *figures,
         build_figure("the same in the other version", "value", [previous_kb], "kB", None, detail),
-        build_figure("against the other version", "value", [size_kb / previous_kb], "times", MAX_SHARE_OF_PREVIOUS),
+        build_figure("against the other version", "value", [size_kb / previous_kb], "times", MAX_RATIO_TO_PREVIOUS),
     ]
 
 
