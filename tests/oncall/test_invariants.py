@@ -110,6 +110,13 @@ def test_the_invariants_hold_when_an_escalation_continues_in_another_incident():
 
 
 @pytest.mark.usefixtures("long_computation")
+def test_the_invariants_hold_when_a_moved_alert_returns_within_a_second():
+    start = ("two_teams_have_alerts", 0, "low", "low", "low", False)
+    moved = (("regroup", "F", "C"), ("resolve", "F"), ("regroup", "C", "A"), ("resolve", "A"), ("resolve", "C"))
+    assert follow_history(Paging, start, *moved, ("a_later_alert_resolves_at_once", "BA", False))
+
+
+@pytest.mark.usefixtures("long_computation")
 def test_the_invariants_hold_in_every_case_of_the_steps_that_wait_or_take_turns():
     with_one_away = follow_history(
         StepOptions,

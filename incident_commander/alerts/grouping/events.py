@@ -183,7 +183,7 @@ def build_alert_event_key(
     """
     key = f"{incident_id}/{kind}/{alert.fingerprint}/{count_alert_deliveries(reports)}"
     since = min((each.first_received_at for each in reports), default=None) if alert.traits.staffed else None
-    return f"{key}/{since.timestamp():.0f}" if since else key
+    return f"{key}/{since.timestamp():.6f}" if since else key
 
 
 def build_alert_payload(alert: Alert, reason: str, source: str | None = None) -> JsonObject:
