@@ -30,7 +30,12 @@ ANNOUNCE = "--announce"
 """The argument with which the server prints its address when it is ready, and then builds the manual."""
 CHECK = "--check"
 """The argument with which the only worker runs the checks of `up` before it loads the application."""
-_UNUSED_EXTRAS = {"mako.exceptions": ("pygments",), "redis": ("opentelemetry",), "socketio": ("aiohttp", "websocket")}
+_UNUSED_EXTRAS = {
+    "httpx": ("httpx._main",),
+    "mako.exceptions": ("pygments",),
+    "redis": ("opentelemetry",),
+    "socketio": ("aiohttp", "websocket"),
+}
 """Modules that import optional packages if those are installed, for features that the server does not use."""
 
 
@@ -188,7 +193,7 @@ def _announce(is_loaded: threading.Event) -> None:
 
 
 if __name__ == "__main__":
-    gc.set_threshold(100_000)  # for the imports; the app sets its own when it has started
+    gc.set_threshold(3_000_000)  # no collection during the imports; the app sets its own when it has started
     try:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])  # `up` has blocked it
         with keep_owner(Path(os.environ.get("IC_DATA_DIR", ".data"))):
