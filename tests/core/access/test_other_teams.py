@@ -85,9 +85,11 @@ async def test_a_limited_role_cannot_acknowledge_in_the_name_of_another_team_or_
     assert (await team.ana.post(f"/api/incidents/{team.shared}/take", json={"by": "dora"})).status_code == 403
     link = notifications.links.link(team.shared, person="ana", now=datetime.now(UTC))
     assert "all teams" not in (await team.visitor().get(link)).text
+    (await team.visitor().post(link, params={"all_teams": True})).raise_for_status()
+    assert await unanswered(team) == ["dora"]
     (await team.operator.delete("/api/people/Ana")).raise_for_status()
     await team.commander.operations.personal_channels.load()  # losing the account must not widen the link
-    (await team.visitor().post(link, params={"all_teams": True})).raise_for_status()
+    assert (await team.visitor().post(link, params={"all_teams": True})).status_code == 403
     assert await unanswered(team) == ["dora"]
 
 
