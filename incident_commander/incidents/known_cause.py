@@ -47,7 +47,7 @@ def was_release_replaced(record: IncidentRecord, case: Case) -> bool:
     if case.hints or last is None or last.kind == "action.received":
         return False
     cause = record.diagnosis.cause if record.diagnosis else None
-    if cause is None or cause.defect is None or cause.defect.account or cause.defect.host:
+    if cause is None or cause.defect is None or not cause.defect.is_in_cluster:
         return False
     changes = case.observations.changes
     releases = [change for change in changes if change.kind == "deploy" and change.service == cause.service]

@@ -136,6 +136,11 @@ class Defect(Value):
     host: str = Field(default="", exclude_if=lambda name: not name)
 
     @property
+    def is_in_cluster(self) -> bool:
+        """Whether it is in Kubernetes. A cluster may have no name, so `cluster` does not tell."""
+        return not (self.account or self.host)
+
+    @property
     def affected_places(self) -> tuple[str, ...]:
         """The services that it affects, and its host if it has one."""
         return tuple(filter(None, (self.host, *self.affected)))

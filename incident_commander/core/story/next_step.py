@@ -21,7 +21,6 @@ MAX_STEP_CHARACTERS = 1200
 _REVIEW_THE_COPY = "A command is ready for review on the incident's page. If you agree with it, run it yourself."
 _FIND_ANOTHER_FIX = "Check the evidence, and look for another fix."
 _APPLY_BY_HAND = "Apply this fix by hand, or remove what blocks it and investigate again."
-_RESTORE_BY_HAND = "Restore the earlier release by hand, or remove what blocks the rollback and investigate again."
 WATCH_ALERTS = StoryStep(kind="act", text="Check that the alerts stop firing. If they do not, the incident reopens.")
 _AFTER_UNDO = {
     "undone": "Check whether the problem is back. If it is, run the fix again or look for another one.",
@@ -133,9 +132,7 @@ def _advise_manual_fix(fix: StoryFix, plan: Plan | None) -> str:
     """Advise a person to apply a fix that has not run, with the warnings that its approver would have read."""
     if plan and plan.action and plan.action.obstacle:
         # If a tool would undo the fix at once, the obstacle ends with the change to make in the code.
-        return read_from_mark(plan.action.obstacle, "drift") or (
-            _RESTORE_BY_HAND if plan.action.name == "rollback" else _APPLY_BY_HAND
-        )
+        return read_from_mark(plan.action.obstacle, "drift") or _APPLY_BY_HAND
     if has_kind(fix.reason, "fix_would_fail"):
         return "Correct what the dry run has found and investigate again, or fix the cause by hand."
     advice = "Check the evidence, and apply this fix yourself if you agree with it."

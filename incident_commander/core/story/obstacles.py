@@ -293,7 +293,7 @@ def _may_have_fix(defect: Defect) -> bool:
     """Return whether an action could fix a defect, if more actions were set up."""
     if defect.host:
         return bool(defect.cures) or defect.fault in ("service_down", "bad_config")
-    return not defect.account and bool(defect.rollout or defect.fault in ("out_of_memory", "node_failure"))
+    return defect.is_in_cluster and bool(defect.rollout or defect.fault in ("out_of_memory", "node_failure"))
 
 
 def _explain_without_cause(record: IncidentRecord, cause: StoryCause) -> StoryFix:

@@ -36,7 +36,7 @@ def _is_possible(plan: Plan, telemetry: Observations, environment: Environment) 
     listing = environment.listing
     if action is None:
         return True
-    if listing and listing.is_discovered(action) and find_running_workload(telemetry.clusters, action.target):
+    if listing and listing.is_discovered(action) and _is_workload(action, telemetry):
         return False  # The plan may be meant for the workload, but it would change its tagged namesake in AWS.
     if plan.cure is not None:
         return listing is None or not listing.would_miss(action, plan.cure)
@@ -52,18 +52,24 @@ def _is_offered(action: Action, telemetry: Observations, environment: Environmen
         executor = executor.choose_executor(action)
     is_for_cluster = isinstance(executor, JournalExecutor) and executor.any_target
     if is_for_cluster and telemetry.clusters and not has_workload(telemetry.clusters, action.target):
-        is_in_aws = any(found.service == action.target for state in telemetry.accounts for found in state.resources)
-        return not is_in_aws and environment.offers(action)
+        return not _list_resource_kinds(action, telemetry) and environment.offers(action)
     return environment.offers(action)
 
 
 def is_supported(action: Action, listed: frozenset[str], telemetry: Observations) -> bool:
     """Return whether a service's resources can support an action, or True if its resources are unknown."""
     supported = _load_supported_actions()
-    observed = {each.kind for state in telemetry.accounts for each in state.resources if each.service == action.target}
-    kinds = (listed & supported.keys()) or (observed & supported.keys())
-    is_workload = find_running_workload(telemetry.clusters, action.target) is not None
-    return not kinds or is_workload or any(action.name in supported[kind] for kind in kinds)
+    kinds = (listed & supported.keys()) or (_list_resource_kinds(action, telemetry) & supported.keys())
+    return not kinds or _is_workload(action, telemetry) or any(action.name in supported[kind] for kind in kinds)
+
+
+def _is_workload(action: Action, telemetry: Observations) -> bool:
+    return find_running_workload(telemetry.clusters, action.target) is not None
+
+
+def _list_resource_kinds(action: Action, telemetry: Observations) -> set[str]:
+    """Return the kinds of the AWS resources that belong to an action's target."""
+    return {each.kind for state in telemetry.accounts for each in state.resources if each.service == action.target}
 
 
 @cache
