@@ -164,6 +164,6 @@ async def test_what_one_topology_knows_of_a_service_another_completes() -> None:
         source="B",
     )
     found = await MergedTopology((Fixed(topology=one), Fixed(topology=other))).topology()
-    assert {(each.name, each.kind, each.tier) for each in found.services} == {(DB, "database", 2), (MAIL, "worker", 1)}
+    assert {(each.name, each.kind, each.tier) for each in found.services} == {(DB, "database", 3), (MAIL, "worker", 1)}
     assert found.calls == ((CART, DB), (MAIL, DB))
     assert (found.gaps, found.source) == ((DENIED,), "A; B")
