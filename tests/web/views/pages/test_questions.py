@@ -73,7 +73,7 @@ def test_after_the_end_the_answers_say_what_was_done():
 def test_a_database_that_only_suffers_is_not_blamed():
     answer = search_incident_facts("Is it the database?", recorded("database_cascade-3")).text
     assert answer.startswith("These metrics of core-db were abnormal")
-    assert re.search(r"Confirmed: .*accounts.*\. Found by the model, and the built-in checks agree\.", answer)
+    assert re.search(r"Confirmed: .*[Aa]ccounts.*\. Found by the model, and the built-in checks agree\.", answer)
 
 
 def test_a_persons_correction_replaces_the_diagnosed_cause():
