@@ -224,7 +224,7 @@ def add_approver_envelopes(
 def build_team_envelopes(
     addressed: Sequence[Envelope], update: UpdateDecision, record: IncidentRecord, routing: Routing
 ) -> list[Envelope]:
-    """Return the update about a higher severity for the lead and the responders, whom the routes may not include.
+    """Return the update about a higher severity for the lead and the responders, even if no route has them.
 
     Nobody is notified of a low severity, so a rise from there is the incident's first message.
     """
