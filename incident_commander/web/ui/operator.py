@@ -190,7 +190,7 @@ async def run_control(state: OperatorState, control: str, work: Work) -> None:
     """Run a control's action on behalf of the caller, and show the result next to the control.
 
     Args:
-        state: The state of a background event handler. Do not call this function inside `async with state`.
+        state: The state of an event handler. Do not call this function inside `async with state`.
         work: The action. It sets `state.about` if it applies to a single incident. If it fails, it raises an exception
             whose message is shown to the viewer. It runs in UTC, so that nothing that it stores, sends or starts
             depends on the viewer's time zone. The times in its message are converted afterwards.

@@ -10,6 +10,7 @@ from reflex.istate.data import RouterData
 
 from incident_commander.core.health import HealthRow
 from incident_commander.web.ui import services
+from incident_commander.web.ui.account.phone import PhoneState
 from incident_commander.web.ui.components.polling import LinkState
 from incident_commander.web.ui.landing.state import LandingState, summary
 from incident_commander.web.ui.live import Broadcaster
@@ -190,3 +191,7 @@ async def handler(state: rx.State, name: str, *arguments: object) -> None:
     answer = type(state).event_handlers[name].fn(state, *arguments)
     if hasattr(answer, "__await__"):
         await answer
+
+
+def test_a_request_for_a_qr_code_waits_behind_the_events_that_hide_the_code() -> None:
+    assert not PhoneState.show_code.is_background

@@ -29,9 +29,12 @@ class PhoneState(OperatorState):
     phone_link: str = ""
     phone_until: str = ""
 
-    @rx.event(background=True)
+    @rx.event()
     async def show_code(self) -> None:
-        """Create a code for the viewer's account, and show it."""
+        """Create a code for the viewer's account, and show it.
+
+        A background handler would overtake the `hide_code` of a page that is still loading, and so lose its code.
+        """
 
         async def work(operations: Operations, by: str) -> str:
             code, until = await create_code(operations.database, CALLER.get())
