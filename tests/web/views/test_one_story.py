@@ -188,9 +188,12 @@ def test_every_place_tells_the_same_team_call_and_updates(ledger):
 
         standing = {row.text: row.is_public for row in (*view.latest, *view.earlier)}
         public = build_public_incident(record, ()).model_dump_json()
-        places.pop("postmortem", None)  # Its timeline also shows what an update said before its correction.
+        postmortem, _ = places.pop("postmortem", ("", None))  # Its timeline also shows updates before their correction.
+        withdrawn = {event.payload["update"] for event in record.of_kind("note.withdrawn")}
         everything = view.model_dump_json() + "".join(said for said, _ in places.values())
-        for text in (note.payload["text"] for note in record.of_kind("incident.noted")):
+        for note in record.of_kind("incident.noted"):
+            text = note.payload["text"]
+            assert note.payload["update"] not in withdrawn or text not in postmortem
             assert (text in public) == standing.get(text, False)
             assert (text in everything) == (text in standing)
 
