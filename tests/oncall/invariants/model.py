@@ -265,10 +265,12 @@ class Model(RuleBasedStateMachine):
             self.asked_by_hand.add(incident)
 
     def _note_move(self, source, target, route):
-        """An escalation that has only just started has the same timetable, whether it continues or starts again."""
+        """A moved escalation has the timetable of a new one if it has only just started and nothing has hastened it."""
         earlier, later = self.escalation(source, route), self.escalation(target, route)
         if earlier and later:
-            later.was_moved |= earlier.was_moved or self.team.now - earlier.started_at > timedelta(seconds=1)
+            is_old = self.team.now - earlier.started_at > timedelta(seconds=1)
+            is_ahead = any(page.has_failed or page.is_missed or page.is_escalated for page in earlier.pages.values())
+            later.was_moved |= earlier.was_moved or is_old or is_ahead
 
     def note_acknowledgement(self, key):
         """Note that the whole incident of an alert was acknowledged."""
