@@ -12,13 +12,23 @@ from incident_commander.platforms.aws.actions import UNDO, AwsClients, AwsExecut
 from incident_commander.platforms.aws.sources import create_account_sources
 from tests.lab.connected import OnlyGiven
 
-from .cases import ACCOUNT, CATALOGUE
+from ..amazon import amazon
+from .cases import ACCOUNT, CATALOGUE, World
 from .client import REGION
 from .conftest import StillClock
+from .front import front_of
 
 pytestmark = pytest.mark.loopback
 CHANGES = {"BillingMode": "PAY_PER_REQUEST", "DelaySeconds": "0", "maxReceiveCount": "5"}
 CHANGES |= {"LaunchSuspended": "false", "MaxSize": "8"}
+
+
+@pytest.fixture
+def world(served, tmp_path, monkeypatch):
+    """An empty account. In the shared one, other tests' resources can use up the calls of the first inventory."""
+    with amazon(tmp_path / "moto") as url, front_of(url) as front:
+        monkeypatch.setenv("AWS_ENDPOINT_URL", front.url)
+        yield World(front, "tagged")
 
 
 def create_tagged_resources(world):
