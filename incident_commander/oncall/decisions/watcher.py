@@ -93,6 +93,7 @@ class Watcher:
         self._emergency = Emergency(self._routing, self._page)
         self._severities: dict[IncidentId, Severity] = {}
         self._waiting: dict[IncidentId, datetime] = {}
+        self._woken: set[IncidentId] = set()
         self._deadlines: dict[IncidentId, datetime] = {}
         self._conditions: Hashable = None
         self._trial_mode: TrialMode | None = None
@@ -107,7 +108,8 @@ class Watcher:
 
     def wake(self, incidents: Iterable[IncidentId]) -> None:
         """Re-evaluate incidents for which a page was delivered or has failed."""
-        self._mark(incidents, self._database.now())
+        self._woken.update(incidents)
+        self._mark(self._woken, self._database.now())
         self._changed.set()
 
     async def run(self) -> None:
@@ -157,10 +159,13 @@ class Watcher:
     async def _look_once(self) -> None:
         """Read new ledger events, and evaluate the most severe of the waiting incidents."""
         now = self._database.now()
+        self._woken.clear()
         async with self._database.read(urgent=True) as unit:
             await self._note_changes(unit, now)
             batch = [] if self._histories.is_behind else self._next_batch()
             dispatches = await self._prepare(unit, batch, now) if batch else []
+        # A delivery that was reported during the read may be missing from its snapshot, so its incident is read again.
+        self._mark(self._woken, now)
         await self._apply([dispatch for dispatch in dispatches if dispatch.changes_something], now)
         pagers = {name for name, channel in self._routing.channels.items() if channel.acknowledges}
         for dispatch in dispatches:
