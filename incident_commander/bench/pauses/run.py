@@ -112,7 +112,7 @@ class _Server:
 
     async def change_routes_file(self) -> None:
         def is_reloaded() -> bool:
-            return "the routes were reloaded" in self._worker.group.log.read_text(errors="replace")
+            return "sections=<routes> | reloaded" in self._worker.group.log.read_text(errors="replace")
 
         self._routes_file.write_text(self._team.routes_file(self._receiver_port, newcomers=1))
         await asyncio.to_thread(wait_until, is_reloaded, GIVE_UP_SECONDS, "the reload of the routes file")
