@@ -150,6 +150,12 @@ def test_a_running_worker_of_the_previous_release_keeps_paging_during_a_rolling_
         shown = f"{follower.url}/api/incidents/{team.incidents_of(follower)['ownedlater']}/timeline"
         assert "billing@example.com" not in site.client.get(shown).raise_for_status().text
         assert b"owned" not in b"".join(team.inboxes["ana"])
+    # Version 0.6 can overlook a delivery, and then does not escalate. A new silence makes it check every incident.
+    for incident in team.incidents_of(old).values():
+        url = f"{old.url}/api/incidents/{incident}/timeline"
+        wait_until(lambda url=url: "update.published" in site.client.get(url).text, 120, "a recorded delivery")
+    silence = {"service": "mail", "reason": "A move", "ends_at": (datetime.now(UTC) + timedelta(hours=1)).isoformat()}
+    site.client.post(f"{old.url}/api/silences", json=silence).raise_for_status()
     for name in ("throughold", "throughnew", "lastmoment", "afterwards"):
         team.wait_for_page("ben", name)
     for incident in team.incidents_of(old).values():
