@@ -50,6 +50,8 @@ INCIDENTS_AT_ONCE = 20
 """How many incidents share a transaction. A critical incident waits for at most one such batch."""
 RETRY_AFTER = timedelta(seconds=5)
 """The delay before retrying an incident that caused an error."""
+CHECK_PENDING_EVERY = timedelta(seconds=30)
+"""How often an incident is read again while a page is pending. A former leader may record the result without `wake`."""
 RECENT_INCIDENTS = 200
 """The number of recently ended incidents to check at startup, in case their end has not been announced yet."""
 
@@ -230,8 +232,8 @@ class Watcher:
             self._emergency.observe(dispatch)
             active = (dispatch.rehearsal.plan if dispatch.rehearsal else dispatch.paging).active
             self._severities[incident.id] = active[0].condition.severity if active else "medium"
-            if dispatch.look_again_at is not None:
-                self._deadlines[incident.id] = dispatch.look_again_at
+            if (deadline := _choose_deadline(dispatch, now)) is not None:
+                self._deadlines[incident.id] = deadline
             elif incident.ended_at is not None:
                 settled.add(incident.id)
         for incident_id in settled:
@@ -299,3 +301,12 @@ class Watcher:
         log.error("incident=<%s> | deciding whom to notify failed, trying again", incident_id, exc_info=error)
         self.failing.add(incident_id)
         self._deadlines[incident_id] = now + RETRY_AFTER
+
+
+def _choose_deadline(dispatch: Dispatch, now: datetime) -> datetime | None:
+    """Return when to evaluate an incident again, even if nothing is reported about it until then."""
+    plan = dispatch.paging
+    pages = (page for escalation in plan.paged.escalations.values() for page in escalation.pages)
+    pending = {page.channel for page in pages if not (page.delivered_at or page.failed_at)}
+    check_at = now + CHECK_PENDING_EVERY if pending & plan.unanswered_channels else None
+    return min(filter(None, (dispatch.look_again_at, check_at)), default=None)

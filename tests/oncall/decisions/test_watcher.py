@@ -7,9 +7,11 @@ from incident_commander.oncall.decisions.histories import Histories
 from ..team import team
 from .test_step_options import names
 
+ROUTE = '[[routes]]\nnotify = "ana"\nthen = "ben"\ntake_within_minutes = 5'
+
 
 async def test_a_page_that_is_delivered_while_the_watcher_reads_still_escalates(tmp_path, home):
-    async with team(tmp_path, '[[routes]]\nnotify = "ana"\nthen = "ben"\ntake_within_minutes = 5', home=home) as shop:
+    async with team(tmp_path, ROUTE, home=home) as shop:
         watcher, courier, follow = shop.notifications.watcher, shop.notifications.courier, Histories.follow
 
         async def follow_and_deliver(*arguments):
@@ -22,5 +24,17 @@ async def test_a_page_that_is_delivered_while_the_watcher_reads_still_escalates(
             assert await shop.settle() == []
         with patch.object(Histories, "follow", follow_and_deliver):
             await watcher.look()
+        assert [attempt.to for attempt in shop.attempts] == ["ana"]
+        assert names(await shop.wait(300)) == ["ben"]
+
+
+async def test_a_page_whose_delivery_a_former_leader_has_recorded_still_escalates(tmp_path):
+    async with team(tmp_path, ROUTE) as shop:
+        former = shop.notifications.courier
+        shop.start()
+        await shop.post("Down")
+        with patch.object(shop.notifications.courier, "deliver", return_value=False):
+            assert await shop.settle() == []
+        await former.deliver()
         assert [attempt.to for attempt in shop.attempts] == ["ana"]
         assert names(await shop.wait(300)) == ["ben"]
