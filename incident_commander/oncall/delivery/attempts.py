@@ -1,6 +1,6 @@
 """Stores the result of sending a message: the next retry, the progress of escalations, and the timeline entry."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from datetime import datetime, timedelta
 
 from incident_commander.core.base import IncidentId
@@ -42,7 +42,12 @@ def is_dealt_with(delivery: Delivery, incident: Incident, known: NotifiedState |
 
 
 async def record_attempt(
-    unit: Unit, channel: Channel, numbers: Collection[int], failure: str, began_at: datetime | None, now: datetime
+    unit: Unit,
+    channel: Channel,
+    batch: Mapping[int, Notification],
+    failure: str,
+    began_at: datetime | None,
+    now: datetime,
 ) -> set[IncidentId]:
     """Record an attempt to send messages on a channel, and return the incidents whose escalations are affected.
 
@@ -51,7 +56,7 @@ async def record_attempt(
         began_at: When the request began, or None if no request was made because the channel is paused.
     """
     paged: set[IncidentId] = set()
-    for number, notification in (await unit.outbox.some(numbers)).items():
+    for number, notification in (await _load_waiting(unit, batch)).items():
         delivery = next((each for each in notification.deliveries if each.channel == channel.name), None)
         if delivery is None:
             continue
@@ -116,6 +121,15 @@ def apply_delivery_result(known: NotifiedState, delivery: Delivery, now: datetim
             )
             escalations[of.route] = escalation.updated({"pages": pages})
     return known.updated({"paged": known.paged.updated({"escalations": escalations})})
+
+
+async def _load_waiting(unit: Unit, batch: Mapping[int, Notification]) -> dict[int, Notification]:
+    """Return the messages of a batch that are still in the outbox. SQLite reuses the number of a withdrawn message."""
+    return {
+        number: stored
+        for number, stored in (await unit.outbox.some(batch)).items()
+        if (stored.incident_id, stored.created_at) == (batch[number].incident_id, batch[number].created_at)
+    }
 
 
 def _time_of_result(

@@ -149,7 +149,8 @@ class Courier:
         """Start sending the messages that are due, and return the longest time to wait before checking again."""
         sending = tuple(self._sending.values())  # before the read, which may still return what is being sent
         async with self._database.read(urgent=True) as unit:
-            by_channel = await self._backlog.read(unit, self._touched)
+            # A drill withdraws its own pages, which are messages about the installation.
+            by_channel = await self._backlog.read(unit, self._touched | {INSTALLATION})
             in_trial_mode = bool(by_channel) and await load_active_trial_mode(unit, self._database.now()) is not None
         self._touched = {message.incident_id for each in sending for message in each.batch.values()}
         now, self.looked_at = self._database.now(), time.monotonic()
