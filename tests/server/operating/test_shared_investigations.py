@@ -57,6 +57,12 @@ def beat(site):
     return count(site, f"SELECT coalesce(max((attributes ->> 'beat')::int), 0) FROM {offers}")
 
 
+def wait_until_leader_sees_offer(site):
+    """Count from the newest offer of a slot, because the beat also advances while a follower offers none."""
+    since = wait_until(lambda: beat(site), PATIENCE, "an offer of a slot")
+    wait_until(lambda: beat(site) > since + 4, PATIENCE, "an offer that the leader has seen")
+
+
 def outcomes(site, leader, outcome):
     found = re.search(
         rf'ic_shared_readings_total{{outcome="{outcome}"}} (\d+)', site.client.get(leader.url + "/metrics").text
@@ -74,8 +80,7 @@ def test_nothing_is_lost_or_doubled_when_a_follower_freezes_and_then_the_leader_
     leader, follower = site.start(), site.start()
 
     def open_incidents(first, last):
-        since = beat(site)
-        wait_until(lambda: beat(site) > since + 3, PATIENCE, "an offer that the leader has seen")
+        wait_until_leader_sees_offer(site)
         site.post("/api/alerts/alertmanager", {"alerts": [build_alert(number, began) for number in range(first, last)]})
         wait_until(lambda: readings(site, "PENDING"), PATIENCE, "a reading on the follower")
 
@@ -108,7 +113,7 @@ def start_with_and_without_logs(site, tmp_path, order):
 
 def test_a_leader_without_the_log_files_leaves_the_diagnosis_to_a_follower(site, tmp_path):
     leader, _ = start_with_and_without_logs(site, tmp_path, ("without", "with"))
-    wait_until(lambda: beat(site) > 5, PATIENCE, "an offer that the leader has seen")
+    wait_until_leader_sees_offer(site)
     site.post("/api/alerts/alertmanager", {"alerts": [build_alert(0, get_utc_now())]})
     wait_until(lambda: count(site, FINISHED_QUERY) == 1, PATIENCE, "the investigation")
     assert outcomes(site, leader, "delivered") == 1
