@@ -38,3 +38,22 @@ async def test_a_page_whose_delivery_a_former_leader_has_recorded_still_escalate
         await former.deliver()
         assert [attempt.to for attempt in shop.attempts] == ["ana"]
         assert names(await shop.wait(300)) == ["ben"]
+
+
+async def test_a_page_that_fails_while_the_watcher_reads_escalates_at_once(tmp_path):
+    async with team(tmp_path, ROUTE) as shop:
+        courier, follow = shop.notifications.courier, Histories.follow
+
+        async def follow_and_deliver(*arguments):
+            events = await follow(*arguments)
+            await courier.deliver()
+            return events
+
+        shop.down.add("ana")
+        await shop.post("Down")
+        with patch.object(courier, "deliver", return_value=False):
+            assert await shop.settle() == []
+        with patch.object(Histories, "follow", follow_and_deliver):
+            await shop.notifications.watcher.look()
+        await shop.settle()
+        assert "ben" in [attempt.to for attempt in shop.attempts]
