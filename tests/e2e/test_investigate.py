@@ -3,6 +3,7 @@
 import asyncio
 import re
 from concurrent.futures import ThreadPoolExecutor
+from uuid import uuid4
 
 import pytest
 from playwright.sync_api import expect
@@ -28,7 +29,10 @@ def store(server, incident, summary):
 
 def unexplained_incident(server) -> str:
     """Send an alert, wait until the agents have given up, and store the sample summary. Return the incident's ID."""
-    (outcome,) = server.post("/api/alerts/alertmanager", alert_body("HighErrorRate", "web")).json()["outcomes"]
+    # The rule is unique, because a merge teaches the server to group later alerts of the merged incidents' rules.
+    alert = alert_body(f"HighErrorRate{uuid4().hex}", "web")
+    (outcome,) = server.post("/api/alerts/alertmanager", alert).json()["outcomes"]
+    assert outcome["became"] == "opened", outcome["reason"]
     path = f"/api/incidents/{outcome['incident_id']}"
     wait_until(lambda: server.get(path).json()["incident"]["status"] == "escalated", 120, "the investigation to end")
     store(server, outcome["incident_id"], SUMMARY)
