@@ -11,7 +11,7 @@ PARTS = ["Allowed fixes", "Dry runs", "Agents", "Memory", "AI services", "Setup"
 def test_every_part_of_settings_is_reached_from_the_same_list(viewer, server):
     page = viewer.open("/ops/automation?tab=backtest")
     expect(page).to_have_url(f"{server.url}/ops/settings?tab=dry-runs#backtest")
-    expect(page.locator("#run-backtest")).to_be_in_viewport()
+    expect(page.locator("#backtest")).to_be_in_viewport()
     bar = page.get_by_role("navigation", name="Pages")
     expect(bar.get_by_role("link")).to_contain_text(
         ["Operations", "On call", "Insights", "Demo", "Transparency", "Settings"]
