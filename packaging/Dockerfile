@@ -1,6 +1,6 @@
 # From the top of the checkout: docker build -f packaging/Dockerfile -t incident-commander:0.7.0 .
 # scripts/image does the same with Docker or Podman, and can install a release wheel in place of the checkout.
-ARG BASE=python:3.11-slim-bookworm
+ARG BASE=python:3.15-slim-trixie
 
 FROM $BASE AS build
 # More extras, such as "bench". "ai" and "kubernetes" are always installed, because the Setup page can need them.

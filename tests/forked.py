@@ -29,7 +29,7 @@ class ForkedGroup(ProcessGroup):
         self._process = _Forked(self.command, env, cwd, log, log)
 
 
-def run_command(arguments, env, cwd) -> "CompletedProcess[str]":
+def run_command(arguments, env, cwd) -> CompletedProcess[str]:
     """Like `subprocess.run` of `incident-commander`, with captured text."""
     if "up" in arguments:  # It binds its port briefly even if it then refuses to start.
         env = {"IC_PORT": str(free_port()), **env}

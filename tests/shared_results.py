@@ -5,11 +5,8 @@ import os
 import pickle
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
-
-T = TypeVar("T")
 
 
 def get_shared_folder(folders: pytest.TempPathFactory) -> Path:
@@ -18,7 +15,7 @@ def get_shared_folder(folders: pytest.TempPathFactory) -> Path:
     return own.parent if "PYTEST_XDIST_WORKER" in os.environ else own
 
 
-def once_for_all_workers(folders: pytest.TempPathFactory, name: str, make: Callable[[], T]) -> T:
+def once_for_all_workers[T](folders: pytest.TempPathFactory, name: str, make: Callable[[], T]) -> T:
     """Return the result of `make`, which must be picklable. Only the first worker calls it, and the others wait."""
     file = get_shared_folder(folders) / f"{name}.pickle"
     with file.with_suffix(".lock").open("w") as lock:

@@ -260,7 +260,7 @@ class Intake:
         except Exception:  # noqa: BLE001 - the alert is durable, so its sender must not get an error and repeat it
             _log.exception("incident=<%s> | the response to a new incident could not be started", incident_id)
 
-    async def _context(self, run: RunId | None, *, with_topology: bool = True) -> "GroupingContext":
+    async def _context(self, run: RunId | None, *, with_topology: bool = True) -> GroupingContext:
         note = ""
         try:
             environment = await self._environments.environment(run)

@@ -64,13 +64,13 @@ class SqsQueue:
         return where.fill("arn:{partition}:sqs:{region}:{account}:{name}", {"name": self.name})
 
     @classmethod
-    def in_account(cls, account: str, region: str, name: str) -> "SqsQueue":
+    def in_account(cls, account: str, region: str, name: str) -> SqsQueue:
         """Return the queue that a connected account names."""
         domain = _DOMAINS.get(Where(region=region).partition, "amazonaws.com")
         return cls(f"https://sqs.{region}.{domain}/{account}/{name}", account, region, name, is_of_account=True)
 
     @classmethod
-    def at(cls, url: str) -> "SqsQueue":
+    def at(cls, url: str) -> SqsQueue:
         """Create a `SqsQueue` from its URL.
 
         Raises:

@@ -2,11 +2,8 @@
 
 import json
 from pathlib import Path
-from typing import TypeVar
 
 from pydantic import TypeAdapter, ValidationError
-
-T = TypeVar("T")
 
 
 class BadData(Exception):
@@ -36,7 +33,7 @@ def read_text(path: Path) -> str:
         raise BadData(f"{path}, {where} is not UTF-8; convert the file") from error
 
 
-def read_json(path: Path, form: TypeAdapter[T]) -> T:
+def read_json[T](path: Path, form: TypeAdapter[T]) -> T:
     """Read a JSON file and validate its content.
 
     Raises:

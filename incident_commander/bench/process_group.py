@@ -8,11 +8,9 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Self, TypeVar
+from typing import Self
 
 import httpx
-
-T = TypeVar("T")
 
 STOP_SECONDS = 10.0
 """How long a process group has to exit after SIGTERM before it is killed."""
@@ -44,7 +42,7 @@ def list_running_processes() -> Iterator[tuple[int, int, int]]:
                 yield int(entry.name), int(parent), int(group)
 
 
-def wait_until(condition: Callable[[], T | None], seconds: float, what: str) -> T:
+def wait_until[T](condition: Callable[[], T | None], seconds: float, what: str) -> T:
     """Call `condition` until it returns a truthy value, and return that value.
 
     If a connection is refused, breaks or times out, the condition is tried again.
@@ -103,7 +101,7 @@ class ProcessGroup:
     def __exit__(self, *_: object) -> None:
         self.stop()
 
-    def wait_until(self, condition: Callable[[], T | None], seconds: float, what: str) -> T:
+    def wait_until[T](self, condition: Callable[[], T | None], seconds: float, what: str) -> T:
         """Call `condition` until it returns a truthy value, and return that value.
 
         Raises:

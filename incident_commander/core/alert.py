@@ -133,7 +133,7 @@ class Alert(Value):
     originals: dict[str, str] = Field(default_factory=dict, exclude=True, repr=False)
 
     @property
-    def as_sent(self) -> "Alert":
+    def as_sent(self) -> Alert:
         """The alert without its masking. Use it only to match or identify the alert, never to show or store it."""
         if not (originals := self.originals):
             return self

@@ -82,7 +82,7 @@ def encode_canonical_json(value: JsonValue) -> bytes:
     """
     try:
         return to_json(_sort_keys(value))
-    except (_NotPlain, PydanticSerializationError):
+    except _NotPlain, PydanticSerializationError:
         return rfc8785.dumps(value)
 
 

@@ -46,7 +46,7 @@ class ReportedChange(Value):
             return True
         return False if self.progress == "waiting" else self.started
 
-    def with_report(self, new: "ReportedChange") -> "ReportedChange":
+    def with_report(self, new: ReportedChange) -> ReportedChange:
         """Merge in another report of the same change. Reports may arrive twice or out of order.
 
         The result has the content of the report with the most advanced deployment stage. The result's timestamp is the

@@ -9,7 +9,7 @@ workflow records the failure as a gap. A partial result is returned as Incomplet
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Protocol, TypeVar, runtime_checkable
+from typing import Protocol, runtime_checkable
 
 from .alert import Alert
 from .aws.account import AccountSnapshot
@@ -47,9 +47,6 @@ from .telemetry import (
 )
 from .traits import LIVE, Traits
 
-T = TypeVar("T")
-D = TypeVar("D")
-
 RAISE_LIMIT = "request a higher limit for the account"
 """The advice that marks a gap or an error as caused by AWS throttling."""
 
@@ -66,7 +63,7 @@ class SourceUnavailable(Exception):
         self.gaps = (gap, *more)
 
 
-async def read_or(gaps: list[Gap], read: Callable[[], Awaitable[T]], otherwise: D) -> T | D:
+async def read_or[T, D](gaps: list[Gap], read: Callable[[], Awaitable[T]], otherwise: D) -> T | D:
     """Return a source's result, or `otherwise` if the source is unavailable. Any gaps are appended to `gaps`.
 
     `read` is a function because a task can be cancelled before it starts. A coroutine would then never be awaited.
@@ -267,7 +264,7 @@ class ActionFailed(Exception):
     """The message without the statement that nothing was changed, if it has one."""
 
     @classmethod
-    def without_change(cls, reason: object) -> "ActionFailed":
+    def without_change(cls, reason: object) -> ActionFailed:
         """Return the error with a message that also says that nothing was changed."""
         error = cls(f"nothing was changed: {reason}")
         error.reason = str(reason)
@@ -468,7 +465,7 @@ class Environment:
     is_shut_down: Callable[[], Awaitable[bool]] = _never
     plugins: PluginChoice | None = None
     accounts: tuple[AccountPort, ...] = ()
-    with_accounts: "Callable[[Environment, frozenset[str]], Environment] | None" = None
+    with_accounts: Callable[[Environment, frozenset[str]], Environment] | None = None
     capacities: tuple[CapacityPort, ...] = ()
     listing: Listing | None = None
     host_services: HostServicesPort | None = None
@@ -479,7 +476,7 @@ class Environment:
     read_runbooks: Callable[[], Awaitable[tuple[ServiceRunbook, ...]]] | None = None
     configuration: str = ""
     file_sections: frozenset[SectionName] = frozenset(SECTIONS)
-    find_successor: "Callable[[], Awaitable[Environment | None]] | None" = None
+    find_successor: Callable[[], Awaitable[Environment | None]] | None = None
     offers_copies: Callable[[], bool] = lambda: True
 
 

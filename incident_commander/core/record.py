@@ -58,7 +58,6 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property, reduce
-from typing import TypeVar
 
 from pydantic import Field, TypeAdapter
 
@@ -90,8 +89,6 @@ from .llm.requests import NO_AI_ANSWERS, AiAnswers
 from .llm.usage import Usage
 from .provenance import Provenance
 from .reason_codes import CodedReason, read_coded_reason
-
-V = TypeVar("V", bound=Value)
 
 
 class Comparison(Value):
@@ -162,7 +159,7 @@ class IncidentRecord:
         return tuple(opened.round for opened in self.rounds if opened.why in ("first", "renewed"))
 
     @cached_property
-    def newest_investigation(self) -> "IncidentRecord":
+    def newest_investigation(self) -> IncidentRecord:
         """A copy of the record that contains only the events since the newest investigation began."""
         if len(self.investigations) == 1:
             return self
@@ -174,7 +171,7 @@ class IncidentRecord:
         return IncidentRecord(self.incident, self.events[began:])
 
     @cached_property
-    def newest_analysis(self) -> "IncidentRecord":
+    def newest_analysis(self) -> IncidentRecord:
         """Like `newest_investigation`, but it reaches back past those that ran an order without making a diagnosis."""
         renewals = (event.sequence for event in self.of_kind("round.opened") if event.payload["why"] == "renewed")
         kinds: set[EventKind] = set()
@@ -188,17 +185,17 @@ class IncidentRecord:
         return self
 
     @cached_property
-    def newest_fix(self) -> "IncidentRecord":
+    def newest_fix(self) -> IncidentRecord:
         """A copy of the record without the events before the newest fix began, such as an earlier fix's results."""
         starts = [event.sequence for event in self.of_kind("action.requested") if "step" not in event.payload]
         since = max(starts, default=0)
         return IncidentRecord(self.incident, tuple(event for event in self.events if event.sequence >= since))
 
-    def _value(self, model: type[V], *kinds: EventKind) -> V | None:
+    def _value[V: Value](self, model: type[V], *kinds: EventKind) -> V | None:
         event = self.latest(*kinds)
         return model.model_validate(event.payload) if event else None
 
-    def _values(self, model: type[V], kind: EventKind, field: str) -> tuple[V, ...]:
+    def _values[V: Value](self, model: type[V], kind: EventKind, field: str) -> tuple[V, ...]:
         event = self.latest(kind)
         return _tuple_of(model, event.payload[field]) if event else ()
 
@@ -671,7 +668,7 @@ def _plans_of(events: Iterable[Event]) -> tuple[Plan, ...]:
     return tuple({plan.digest: plan for plan in (*proposed, *edited)}.values())
 
 
-def _tuple_of(model: type[V], values: object) -> tuple[V, ...]:
+def _tuple_of[V: Value](model: type[V], values: object) -> tuple[V, ...]:
     return TypeAdapter(tuple[model, ...]).validate_python(values)  # type: ignore[valid-type]
 
 

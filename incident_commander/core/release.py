@@ -51,7 +51,7 @@ def read_release(project: Path) -> Release:
 def _commit(project: Path) -> str | None:
     try:
         head = _head(_git_folder(project))
-    except (OSError, ValueError, subprocess.SubprocessError):
+    except OSError, ValueError, subprocess.SubprocessError:
         return None
     return head if _COMMIT.fullmatch(head) else None
 

@@ -808,7 +808,7 @@ class Settings(BaseSettings):
         """Return a value that admins have saved. Only `SavedValue` calls this."""
         return self._saved_values.get(name, SavedEntry())
 
-    def with_values_of(self, other: "Settings", names: Collection[str]) -> Self:
+    def with_values_of(self, other: Settings, names: Collection[str]) -> Self:
         """Return a copy in which some settings and saved values, with all that is known of them, are as in `other`."""
 
         def combine(own: Mapping[str, Any], others: Mapping[str, Any]) -> dict[str, Any]:

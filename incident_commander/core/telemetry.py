@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, fields, replace
 from datetime import UTC, datetime
 from itertools import groupby
 from operator import attrgetter
-from typing import Annotated, Literal, Self, TypeVar
+from typing import Annotated, Literal, Self
 
 import numpy as np
 import numpy.typing as npt
@@ -64,7 +64,6 @@ MAX_STARTED_INSTANCES = 200
 The number is limited because the steps are stored with the incident.
 """
 FloatArray = npt.NDArray[np.float64]
-T = TypeVar("T")
 
 
 class Window(Value):
@@ -177,14 +176,14 @@ class LogRecord:
     is_sampled: bool = field(default=False, compare=False)
     link: LogsLink | None = field(default=None, compare=False)
 
-    def masked(self) -> "LogRecord":
+    def masked(self) -> LogRecord:
         """Return the line without secrets and personal data. Every source does this before it returns a line."""
         message, attributes = redact_text(self.message), redact_fields(self.attributes)
         if message == self.message and attributes == self.attributes:
             return self
         return replace(self, message=message, attributes=attributes)
 
-    def __reduce__(self) -> tuple[type["LogRecord"], tuple[object, ...]]:
+    def __reduce__(self) -> tuple[type[LogRecord], tuple[object, ...]]:
         """Pickle several times faster than a dataclass does. The server pickles every line for each worker call."""
         return LogRecord, _fields_of_line(self)
 
@@ -222,7 +221,7 @@ class Span:
     source: str = ""
     link: JaegerLink | None = field(default=None, compare=False)
 
-    def masked(self) -> "Span":
+    def masked(self) -> Span:
         """Return the span without secrets and personal data. Every source does this before it returns a span."""
         name, attributes = redact_text(self.name), redact_fields(self.attributes)
         if name == self.name and attributes == self.attributes:
@@ -394,7 +393,7 @@ class Gap(Value):
     has_no_source: bool = Field(default=False, exclude_if=lambda value: not value)
 
 
-class Incomplete(tuple[T, ...]):
+class Incomplete[T](tuple[T, ...]):
     """A partial result from a telemetry source. `gaps` describes what is missing and why."""
 
     gaps: tuple[Gap, ...]
@@ -410,7 +409,7 @@ def get_result_gaps(found: object) -> tuple[Gap, ...]:
     return found.gaps if isinstance(found, Incomplete | Topology) else ()
 
 
-def copy_result_gaps(read: object, items: Iterable[T]) -> tuple[T, ...]:
+def copy_result_gaps[T](read: object, items: Iterable[T]) -> tuple[T, ...]:
     """Return items that were derived from a source's result, together with any gaps of that result."""
     return Incomplete(items, read.gaps) if isinstance(read, Incomplete) else tuple(items)
 
@@ -453,7 +452,7 @@ class Details:
     constant: tuple[MetricSeries, ...] = ()
 
     @classmethod
-    def of(cls, parts: Sequence["Details"]) -> Self:
+    def of(cls, parts: Sequence[Details]) -> Self:
         """Combine the details from several sources."""
         return cls(
             instances=tuple(series for part in parts for series in part.instances),
@@ -513,7 +512,7 @@ class Service(Value):
         """The tier that a person or a source has given, or None if `tier` is only its default value."""
         return self.tier if "tier" in self.model_fields_set else None
 
-    def with_tier(self, tier: int | None) -> "Service":
+    def with_tier(self, tier: int | None) -> Service:
         """Return the service with a known tier. None changes nothing."""
         return self if tier is None else self.model_copy(update={"tier": tier})
 
@@ -641,7 +640,7 @@ class Topology(Value):
         """Whether the calls of any listed service may be incomplete."""
         return not all(service.calls_known for service in self.services)
 
-    def with_unknown_calls(self) -> "Topology":
+    def with_unknown_calls(self) -> Topology:
         """Return the topology as discovery reports one: any service may have more calls than those that are listed."""
         listed = {service.name for service in self.services}
         unlisted = sorted({name for call in self.calls for name in call} - listed)
@@ -666,7 +665,7 @@ class Topology(Value):
         earlier = (earlier for name, earlier in self.renamed if name == service)
         return tuple(dict.fromkeys((*(each.name for each in replaced if each.name), *earlier)))
 
-    def established(self, listed: ServiceName | None = None) -> "Topology":
+    def established(self, listed: ServiceName | None = None) -> Topology:
         """Return the topology without its inferred parts. Policy decisions use only this.
 
         The remaining services keep their aliases, which can only make a policy stricter.

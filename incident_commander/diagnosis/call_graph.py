@@ -3,13 +3,10 @@
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import TypeVar
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.discovery.mentions import find_call_targets
 from incident_commander.core.telemetry import MetricSeries, Observations, Span
-
-Name = TypeVar("Name", bound=str)
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +92,7 @@ def find_service_names_in_text(text: str, names: Iterable[ServiceName]) -> tuple
     return tuple(sorted(name for name in names if name in stripped or name in hosts))
 
 
-def find_reachable_services(start: Name, neighbours: Mapping[Name, frozenset[Name]]) -> tuple[Name, ...]:
+def find_reachable_services[Name: str](start: Name, neighbours: Mapping[Name, frozenset[Name]]) -> tuple[Name, ...]:
     """Return every other service that is reachable from `start`, nearest first."""
     seen = {start}
     order: list[Name] = []

@@ -174,7 +174,7 @@ class _CataloguedClass(Protocol):
 
     entry: ActionSpec
 
-    def build_undo(self, action: Action, catalogue: "Catalogue") -> Action | None: ...
+    def build_undo(self, action: Action, catalogue: Catalogue) -> Action | None: ...
 
 
 class Catalogue(Value):

@@ -89,7 +89,7 @@ class Progress(Value):
     headway: Headway = Field(default=Headway(), exclude=True)
 
     @classmethod
-    def of(cls, start: object, goal: object, now: object, detail: str) -> "Progress":
+    def of(cls, start: object, goal: object, now: object, detail: str) -> Progress:
         """Return the progress of a value that changes in one step."""
         return cls(state="done" if now == goal else "untouched" if now == start else "drifted", detail=detail)
 

@@ -3,7 +3,6 @@
 import json
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
-from typing import TypeVar
 
 from pydantic import TypeAdapter
 
@@ -21,8 +20,6 @@ from incident_commander.core.store import Database
 from .catalogue import Catalogue
 from .journal import POLL, Impossible, JournalExecutor, Prepared, Progress
 
-T = TypeVar("T")
-
 CALL_SECONDS = 30.0
 """The time limit for one call."""
 GOAL_SECONDS = 300.0
@@ -32,7 +29,7 @@ _STATE: TypeAdapter[JsonObject] = TypeAdapter(JsonObject)
 
 def create_plugin_executors(
     settings: Settings, catalogue: Catalogue, database: Database, clock: Clock
-) -> tuple["PluginExecutor", ...]:
+) -> tuple[PluginExecutor, ...]:
     """Return an executor for each plugin that is loaded and configured, sorted by name."""
     return tuple(
         PluginExecutor(each, each.value, settings.plugin_live_actions.get(each.name, ()), catalogue, database, clock)
@@ -117,12 +114,12 @@ class PluginExecutor(JournalExecutor):
         )
         return Prepared(resource, task, start, goal, "" if action.name in self._live else dry_run)
 
-    def _task_of(self, execution: Execution) -> "_Task":
+    def _task_of(self, execution: Execution) -> _Task:
         if not self.owns(execution.resource):
             raise OutcomeUnknown(f"{execution.resource} is not configured; configure it again so that it can be read")
         return self._task(execution.action)
 
-    def _task(self, action: Action) -> "_Task":
+    def _task(self, action: Action) -> _Task:
         """Return the task for an action, whose target has the name that the controller listed."""
         listed = action.updated({"target": action.listed_target, "listed_as": None})
         return _Task(self._plugin, self._connected.controller, listed)
@@ -162,7 +159,7 @@ class _Task:
         await self._ask(lambda action: self.controller.apply(action, require_json_state(goal), token))
         return token
 
-    async def _ask(self, call: Callable[[Action], T]) -> T:
+    async def _ask[T](self, call: Callable[[Action], T]) -> T:
         """Call the controller with a copy of the action, so that it cannot alter what was authorised."""
         action = self.action.model_copy(deep=True)
         try:

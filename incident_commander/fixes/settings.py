@@ -140,7 +140,9 @@ class AwsSetting(NamedTuple):
 
     def narrow_values(self, allowed: AllowedValues, resource: Resource) -> AllowedValues:
         """Return those of some values that AWS accepts in a resource's present state."""
-        bounds = (self.evaluate(bound or "`null`", resource.status | resource.settings) for bound in self.rules.within)
+        bounds = (
+            self.evaluate(bound or "`null`", {**resource.status, **resource.settings}) for bound in self.rules.within
+        )
         return allowed.narrow(*map(str, bounds))
 
     def evaluate(self, expression: str, known: Mapping[str, object]) -> JsonValue:
@@ -156,7 +158,9 @@ class _SettingGroups(RootModel[dict[str, SettingGroup]]):
     def _copy_shared_keys(cls, groups: dict[str, JsonObject]) -> dict[str, JsonObject]:
         complete: dict[str, JsonObject] = {}
         for name, group in groups.items():
-            copied = complete[str(group["like"])] | {"settings": {}, "basic": []} if "like" in group else {}
+            copied: JsonObject = (
+                {**complete[str(group["like"])], "settings": {}, "basic": []} if "like" in group else {}
+            )
             complete[name] = copied | {key: value for key, value in group.items() if key != "like"}
         return complete
 

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Awaitable, Sequence
 from datetime import UTC, datetime
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from incident_commander.core.base import Digest
 from incident_commander.core.event import AgentRun
@@ -25,10 +25,7 @@ class AgentResult(Protocol):
     def confidence(self) -> float: ...
 
 
-A = TypeVar("A", bound=AgentResult)
-
-
-async def run_and_record_agent(
+async def run_and_record_agent[A: AgentResult](
     context: StageContext, agent: AgentName, case: Case, asked: Awaitable[Timed[A]]
 ) -> A | None:
     """Await an agent and record its run. If the agent fails, record the error and return None.

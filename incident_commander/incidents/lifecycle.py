@@ -7,7 +7,6 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coro
 from contextvars import Context
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import TypeVar
 
 from dbos import DBOS, StepOptions
 from dbos import error as dbos_error
@@ -43,7 +42,6 @@ WORKFLOW_VERSION = "4"
 """Increase this when the order of steps changes, because the engine resumes only workflows of its own version."""
 
 StageWork = Callable[[StageContext], Awaitable[Next]]
-T = TypeVar("T")
 
 _BEFORE_ACTING: tuple[Stage, ...] = ("detect", "diagnose", "predict", "propose", "deliberate", "authorise")
 
@@ -417,7 +415,7 @@ class Lifecycle:
                 return await work(context)
             return await self._interruptions.run(incident_id, work(context))
 
-    async def _durably(self, options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
+    async def _durably[T](self, options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
         """Run a step and record its result. A database outage does not count against the step's attempts."""
 
         async def step() -> T:

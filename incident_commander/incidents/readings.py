@@ -3,7 +3,7 @@
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Literal, TypeVar
+from typing import Any, Literal
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Impact
@@ -13,7 +13,6 @@ from incident_commander.fixes.agents.case import Case
 
 from .workers import Timed, Workers
 
-T = TypeVar("T")
 Purpose = Literal["investigation", "recheck"]
 
 
@@ -39,7 +38,7 @@ async def skip_remote_reading(incident_id: IncidentId, now: datetime, purpose: P
     """The `Read` function of an installation whose leader reads all telemetry itself."""
 
 
-async def obtain_agent_answer(
+async def obtain_agent_answer[T](
     analysts: Workers, agent: Callable[[Case], T], case: Case, reading: SharedReading | None
 ) -> Timed[T]:
     """Return an agent's answer. The answer in `reading` is reused unless an input, such as a hint, has changed."""

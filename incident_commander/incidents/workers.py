@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Concatenate, Generic, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, Concatenate
 
 from incident_commander.core.marks import TextMark, remember_marks, take_new_marks
 
@@ -34,12 +34,9 @@ MAX_THREAD_SERIES, MAX_THREAD_OBJECTS, MAX_THREAD_RECORDS, MAX_THREAD_HOSTS = 2_
 if TYPE_CHECKING:
     from incident_commander.fixes.agents.case import Case
 
-P = ParamSpec("P")
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, slots=True)
-class Timed(Generic[T]):
+class Timed[T]:
     """A result with the start (wall clock) and duration of its computation, and the marks of its texts."""
 
     value: T
@@ -76,7 +73,7 @@ class Workers:
         self._thread = ThreadPoolExecutor(1, "analyst") if bridges_start else None
         self._thread_turn = asyncio.Lock()
 
-    async def run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
+    async def run[**P, T](self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
         """Run `function(*args, **kwargs)` in a worker process. The function, arguments and result must be picklable.
 
         If the worker dies, for example because it runs out of memory, it is replaced and the call is repeated once.
@@ -90,8 +87,8 @@ class Workers:
         async with self._places["live"]:
             return await self._run(function, *args, **kwargs)
 
-    async def examine(
-        self, function: "Callable[Concatenate[Case, P], T]", case: "Case", *args: P.args, **kwargs: P.kwargs
+    async def examine[**P, T](
+        self, function: Callable[Concatenate[Case, P], T], case: Case, *args: P.args, **kwargs: P.kwargs
     ) -> Timed[T]:
         """Call a function in a worker process like `run`, with `case` as its first argument.
 
@@ -104,7 +101,7 @@ class Workers:
         async with self._places[world]:
             return await self._run(function, case, *args, **kwargs)
 
-    async def bridge(self, call: Callable[[], T], module: str = "") -> Timed[T] | None:
+    async def bridge[T](self, call: Callable[[], T], module: str = "") -> Timed[T] | None:
         """Run a short call in a thread of this process if no worker is ready. Otherwise, return None.
 
         Args:
@@ -124,7 +121,7 @@ class Workers:
     def _needs_bridge(self) -> bool:
         return self._thread is not None and not (self._is_ready or self._closed)
 
-    async def _run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
+    async def _run[**P, T](self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
         self._busy += 1
         try:
             return await self._submit(function, *args, **kwargs)
@@ -186,7 +183,7 @@ class Workers:
         if self._closed:
             raise asyncio.CancelledError("the workers are closed")
 
-    async def _submit(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
+    async def _submit[**P, T](self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> Timed[T]:
         self._require_open()
         if self._pool is None:
             self._pool = ProcessPoolExecutor(
@@ -196,8 +193,8 @@ class Workers:
                 initargs=(self._patient,),
             )
         running = self._pool.submit(_time_call, partial(function, *args, **kwargs))
-        # When a worker dies, the pool terminates the others, which ignore SIGTERM. From Python 3.12 on, it waits for
-        # them while it holds a lock, so the next call would block the event loop for ever.
+        # When a worker dies, the pool terminates the others, which ignore SIGTERM. It waits for them while it holds
+        # a lock, so the next call would block the event loop for ever.
         for worker in tuple(self._pool._processes.values()):
             worker.terminate = worker.kill  # type: ignore[method-assign]
         result = await asyncio.wrap_future(running)
@@ -206,7 +203,7 @@ class Workers:
         return result
 
 
-def _fits_thread(case: "Case") -> bool:
+def _fits_thread(case: Case) -> bool:
     seen = case.observations
     series = len(seen.metrics) + len(seen.instances) + len(seen.discovered) + len(seen.quiet_days)
     records = len(seen.logs) + len(seen.traces) + len(seen.changes) + len(case.alerts)
@@ -220,7 +217,7 @@ def _fits_thread(case: "Case") -> bool:
     )
 
 
-def _time_call(function: Callable[[], T]) -> Timed[T]:
+def _time_call[T](function: Callable[[], T]) -> Timed[T]:
     started_at, start = datetime.now(UTC), time.perf_counter()
     value = function()
     return Timed(value, started_at, (time.perf_counter() - start) * 1000, take_new_marks())

@@ -1,16 +1,12 @@
 """Caches the answers of AI services, because a response stage asks the same questions when it runs again."""
 
-from typing import TypeVar
-
 from cachetools import TTLCache
-
-T = TypeVar("T")
 
 SECONDS = 900.0
 MAX_CACHED_ANSWERS = 256
 
 
-class AnswerCache(TTLCache[str, T]):
+class AnswerCache[T](TTLCache[str, T]):
     """A cache of answers by question, which evicts the least recently used answer first."""
 
     def __init__(self) -> None:

@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal, TypeVar
+from typing import Literal
 
 from pydantic import JsonValue, TypeAdapter, ValidationError
 
@@ -19,8 +19,6 @@ from incident_commander.core.provenance import Provenance
 
 from .chat import Chat, ChatTurn, TurnRequest
 from .reasoner import LOCAL
-
-T = TypeVar("T")
 
 MAX_FILE_BYTES = 256 * 2**20
 """The maximum size of an answers file, which is enough for about 100,000 answers."""
@@ -94,7 +92,7 @@ class RecordedAnswers:
         # A file that is continued may have been cut off, or saved in another encoding.
         _write(record, (_Header(model_answers=1), *entries), "replace")
 
-    async def answer(
+    async def answer[T](
         self,
         task: ReasoningTask,
         request: object,

@@ -100,17 +100,17 @@ class TurnRequest:
             return self.counted_tokens + estimate_json_tokens(self.messages[-1])
         return TEMPLATE_TOKENS + estimate_json_tokens([self.system, self.tools, self.messages])
 
-    def add_notice(self, notice: str) -> "TurnRequest":
+    def add_notice(self, notice: str) -> TurnRequest:
         """Return the request with a notice to the model at its end. The notice must contain no untrusted text."""
         last: Any = self.messages[-1]
         return replace(self, messages=[*self.messages[:-1], last | {"content": [*last["content"], {"text": notice}]}])
 
-    def as_repeat(self, reason: str) -> "TurnRequest":
+    def as_repeat(self, reason: str) -> TurnRequest:
         """Return the request that asks again after a slip. Without a notice, a model may repeat the same slip."""
         notice = f"Your last reply was discarded. {reason} Call one of your tools, with its exact name and valid JSON."
         return replace(self.add_notice(notice), repeats=self.repeats - 1)
 
-    def as_last(self, limit: str) -> "TurnRequest":
+    def as_last(self, limit: str) -> TurnRequest:
         """Return the request as one that the model must answer, and tell the model which limit it has reached."""
         notice = (
             f"Your {limit} is nearly used up, so this is your last turn. Call the tool `{ANSWER}` now with what you "

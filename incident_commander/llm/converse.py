@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from decimal import Decimal
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import AliasPath, BaseModel, Field, JsonValue, TypeAdapter, ValidationError
 
@@ -37,9 +37,7 @@ from .reasoner import CandidateCall, Counted, Reply, Slip, UnusableAnswer
 from .router import Latencies, ModelChoice, rank_model_choices
 from .schemas import inline_schema_references
 
-A = TypeVar("A", bound=BaseModel)
-T = TypeVar("T")
-_Read = Callable[["_Response", Dialect, str, TurnRequest], T]
+type _Read[T] = Callable[[_Response, Dialect, str, TurnRequest], T]
 
 CONTEXT_TOKENS = 128_000
 """The context size of Nova Micro, which has the smallest context of the models in models.toml."""
@@ -85,7 +83,7 @@ class Converse:
         self._cache: AnswerCache[tuple[_Response, Dialect]] = AnswerCache()
         self._dialects: dict[str, Dialect] = {}
 
-    async def in_form(
+    async def in_form[A: BaseModel, T](
         self, task: ModelTask, prompt: Prompt, form: type[A], read: Callable[[A], T], left_usd: Decimal | None
     ) -> tuple[CandidateCall[T], ...]:
         """Return the candidate calls that ask for a structured answer.
@@ -122,7 +120,7 @@ class Converse:
         # After one repeat, the next model takes over.
         return await self._candidates(replace(request, repeats=min(request.repeats // 2, 1)), read, left_usd, "Strands")
 
-    async def in_words(
+    async def in_words[T](
         self, task: ModelTask, prompt: Prompt, read: Callable[[str], T], left_usd: Decimal | None
     ) -> tuple[CandidateCall[T], ...]:
         """Return the candidate calls that ask for a text answer. See `in_form` for the arguments."""
@@ -137,7 +135,7 @@ class Converse:
         message: JsonObject = {"role": "user", "content": [{"text": prompt.text}]}
         return TurnRequest(task, prompt.system, [message], (), rules.max_tokens, rules.seconds, repeats=0)
 
-    async def _candidates(
+    async def _candidates[T](
         self, request: TurnRequest, read: _Read[T], left_usd: Decimal | None, service: AiService | None = None
     ) -> tuple[CandidateCall[T], ...]:
         rules, region = self._models.tasks[request.task], await self._region()
@@ -168,7 +166,7 @@ class Converse:
         written = tokens if Dialect(has_tool_choice=False).caches(request) else 0
         return self._prices.of_tokens(id, tokens, output_tokens, get_utc_now(), cached=(0, written))
 
-    def _candidate(
+    def _candidate[T](
         self,
         id: str,
         service: AiService,
@@ -307,7 +305,7 @@ def _require_complete_answer(said: _Response, *well: str) -> None:
         raise UnusableAnswer(_STOPPED.get(said.stop_reason, f"it stopped with {said.stop_reason!r}"))
 
 
-def _in_form(said: _Response, form: type[A], prompt: Prompt) -> A:
+def _in_form[A: BaseModel](said: _Response, form: type[A], prompt: Prompt) -> A:
     _require_complete_answer(said, "tool_use", "end_turn")
     used = [block.tool_use for block in said.output.content if block.tool_use is not None]
     if len(used) != 1 or used[0].name != ANSWER:
@@ -316,7 +314,7 @@ def _in_form(said: _Response, form: type[A], prompt: Prompt) -> A:
     return filled_in(form, used[0].input, prompt.masks)
 
 
-def filled_in(form: type[A], said: JsonValue, masks: Masks) -> A:
+def filled_in[A: BaseModel](form: type[A], said: JsonValue, masks: Masks) -> A:
     """Validate a model's structured answer, and replace its placeholders with the original values.
 
     Raises:

@@ -38,7 +38,7 @@ class ModelStanding(Value):
 class ModelCatalogue:
     """The models offered in one region at the time of reading."""
 
-    def __init__(self, region: str, models: "Iterable[_Listed]", profiles: Iterable[str]) -> None:
+    def __init__(self, region: str, models: Iterable[_Listed], profiles: Iterable[str]) -> None:
         self.region = region
         self._models = {model.model_id: model for model in models}
         self._profiles = frozenset(profiles)

@@ -5,7 +5,7 @@ Each task has a local fallback, which uses only the results of the built-in chec
 
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Literal, TypeVar
+from typing import Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -30,9 +30,6 @@ from .figures import extract_figures
 from .models import ModelTask
 from .prompts import Prompt, build_prompt
 from .reasoner import Reasoner, UnusableAnswer, fall_back_to
-
-T = TypeVar("T")
-F = TypeVar("F", bound=BaseModel)
 
 MAX_OBSERVATIONS = 60
 MAX_SUSPICIONS = 3
@@ -90,7 +87,7 @@ class ModelTasks:
         )
         return await self._reasoner.ask("draft", asked, candidates, local)
 
-    async def _ask_in_form(
+    async def _ask_in_form[F: BaseModel, T](
         self, task: ModelTask, asked: Asked, situation: Situation, form: type[F], read: Callable[[F], T], fallback: T
     ) -> MeteredAnswer[T]:
         """Have a model fill in a form about an incident, and convert the form with `read`."""

@@ -56,7 +56,7 @@ class Model(Value):
         return self.id if route == "in_region" else f"{route}.{self.id}"
 
     @property
-    def newer(self) -> "Model | None":
+    def newer(self) -> Model | None:
         """The model that new connections use instead, if there is one."""
         return self.model_copy(update={"id": self.newer_id, "newer_id": ""}) if self.newer_id else None
 
@@ -99,7 +99,7 @@ class Models(Value):
         """Return the IDs by which a new connection calls the newer models in a region, by the models' names."""
         return {name: model.newer.id_in(region) for name, model in self.models.items() if model.newer}
 
-    def with_ids(self, ids: Mapping[str, str]) -> "Models":
+    def with_ids(self, ids: Mapping[str, str]) -> Models:
         """Return a copy in which the given IDs or ARNs override the models' IDs. The overrides are used verbatim.
 
         Raises:

@@ -5,7 +5,7 @@ import time
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from typing import Annotated, Generic, Protocol, Self, TypeVar
+from typing import Annotated, Protocol, Self
 
 from pydantic import Field
 
@@ -24,8 +24,6 @@ from .endpoints.retries import (
     parse_retry_after_seconds,
 )
 from .router import Latencies
-
-T = TypeVar("T")
 
 Counted = Annotated[int, Field(ge=0, le=10_000_000)]
 """A number of tokens or other units that a service reports for one call.
@@ -64,7 +62,7 @@ class EndpointCallFailed(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Reply(Generic[T]):
+class Reply[T]:
     """The response of a service.
 
     Attributes:
@@ -82,7 +80,7 @@ class Reply(Generic[T]):
 
 
 @dataclass(frozen=True, slots=True)
-class CandidateCall(Generic[T]):
+class CandidateCall[T]:
     """One possible call to an AI service.
 
     Attributes:
@@ -109,7 +107,7 @@ class CandidateCall(Generic[T]):
     kept: Callable[[], Reply[T] | None] = lambda: None
     sent: Callable[[], int] = lambda: 1
     max_total_tokens: int = 0
-    after_slip: Callable[[str], "CandidateCall[T] | None"] = lambda reason: None
+    after_slip: Callable[[str], CandidateCall[T] | None] = lambda reason: None
 
     @property
     def name(self) -> str:
@@ -175,7 +173,7 @@ class Reasoner:
         """Return the failure reason for each failing service and model."""
         return tuple(breaker.reason for breaker in self._breakers.values() if breaker.open)
 
-    async def ask(
+    async def ask[T](
         self,
         task: ReasoningTask,
         asked: Asked,
@@ -220,9 +218,9 @@ class Reasoner:
         await self._recorder.record(usage)
         return MeteredAnswer(value, LOCAL, (*used, usage))
 
-    async def _try(
+    async def _try[T](
         self, question: _Question, candidate: CandidateCall[T], used: list[Usage]
-    ) -> "_Succeeded[T] | _Failed":
+    ) -> _Succeeded[T] | _Failed:
         kept = candidate.kept()
         if kept is not None and not self._is_disconnected:
             return await self._call(question, candidate, used, kept)
@@ -241,9 +239,9 @@ class Reasoner:
             breaker.record_failure(outcome.reason)
         return outcome
 
-    async def _attempt(
+    async def _attempt[T](
         self, question: _Question, candidate: CandidateCall[T], used: list[Usage], breaker: Breaker | None
-    ) -> "_Succeeded[T] | _Failed":
+    ) -> _Succeeded[T] | _Failed:
         """Make one call if the budget and the circuit breaker allow it. The budget is reserved only during the call."""
         if self._is_disconnected:
             return _Failed("An admin has disconnected or replaced this model.", down=None)
@@ -255,9 +253,9 @@ class Reasoner:
         except (BreakerOpen, OverBudget) as refused:
             return _Failed(str(refused), down=None)
 
-    async def _call(
+    async def _call[T](
         self, question: _Question, candidate: CandidateCall[T], used: list[Usage], kept: Reply[T] | None
-    ) -> "_Succeeded[T] | _Failed":
+    ) -> _Succeeded[T] | _Failed:
         place = await _place(candidate)
         at, begun = datetime.now(UTC), time.perf_counter()
         reply: Reply[T] | None = None
@@ -302,7 +300,7 @@ class Reasoner:
 
 
 @dataclass(frozen=True, slots=True)
-class _Succeeded(Generic[T]):
+class _Succeeded[T]:
     value: T
 
 
@@ -328,7 +326,7 @@ def _failure(error: AwsError | EndpointCallFailed) -> _Failed:
     return _Failed(str(error), not isinstance(error, (Rejected, BadAnswer)), retry_after)
 
 
-def _wait_seconds(outcome: _Succeeded[T] | _Failed, retries: int, until: float | None) -> float | None:
+def _wait_seconds[T](outcome: _Succeeded[T] | _Failed, retries: int, until: float | None) -> float | None:
     """Return the wait before a call is made again, or None if it is not made again."""
     if until is None or not isinstance(outcome, _Failed) or outcome.retry_after is None:
         return None
@@ -340,14 +338,14 @@ def _is_excused(failure: _Failed, question: _Question, retries: int) -> bool:
     return question.retry_policy is not None and failure.retry_after is not None and not retries
 
 
-def _shorten_timeout(candidate: CandidateCall[T], until: float | None) -> CandidateCall[T]:
+def _shorten_timeout[T](candidate: CandidateCall[T], until: float | None) -> CandidateCall[T]:
     """Shorten a call's timeout to the time that is left."""
     if until is None or (seconds_left := max(until - time.monotonic(), 0)) >= candidate.seconds:
         return candidate
     return replace(candidate, seconds=seconds_left, hurried=True)
 
 
-def fall_back_to(value: T) -> Callable[[], Awaitable[T]]:
+def fall_back_to[T](value: T) -> Callable[[], Awaitable[T]]:
     """Return the local fallback for a question whose fallback answer is already known."""
 
     async def local() -> T:
@@ -356,7 +354,7 @@ def fall_back_to(value: T) -> Callable[[], Awaitable[T]]:
     return local
 
 
-async def _place(candidate: CandidateCall[T]) -> ServiceEndpoint:
+async def _place[T](candidate: CandidateCall[T]) -> ServiceEndpoint:
     """Return the endpoint and region of a candidate.
 
     If they are not known, the call itself will fail and give the reason.

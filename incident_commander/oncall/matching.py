@@ -67,7 +67,7 @@ class RouteCriteria:
     sent_payload: str = field(default="", compare=False, repr=False)
 
     @classmethod
-    def of(cls, alert: Alert) -> "RouteCriteria":
+    def of(cls, alert: Alert) -> RouteCriteria:
         about, services = identify_from_labels(alert.labels), (alert.service,) if alert.service else ()
         environment = alert.environment or about.environment or ""
         places = list_environment_names(environment, alert.namespace or about.namespace or "", about.scope)
@@ -76,7 +76,7 @@ class RouteCriteria:
             alert.severity, services, places, alert.name, alert.labels, environment, is_assumed, alert.annotations
         ).restore_originals(alert.originals)
 
-    def restore_originals(self, originals: Mapping[str, str]) -> "RouteCriteria":
+    def restore_originals(self, originals: Mapping[str, str]) -> RouteCriteria:
         """Return the criteria with the values that were sent in place of their placeholders. Never show them."""
         if not originals:
             return self
@@ -89,13 +89,13 @@ class RouteCriteria:
             sent_payload=originals.get(SENT_PAYLOAD, ""),
         )
 
-    def replace_services(self, services: tuple[str, ...]) -> "RouteCriteria":
+    def replace_services(self, services: tuple[str, ...]) -> RouteCriteria:
         """Return the criteria that the alert would have if its service had only ever had this name, or none."""
         labels = {name: value for name, value in self.labels.items() if name not in NAMING_LABELS}
         return replace(self, services=services, labels=labels)
 
     @property
-    def original(self) -> "RouteCriteria":
+    def original(self) -> RouteCriteria:
         """The criteria that the alert had before its service was split or joined with another one."""
         if (service := self.labels.get(REPLACED_SERVICE)) is None:
             return self
@@ -103,7 +103,7 @@ class RouteCriteria:
         return replace(self, services=(service,) if service else (), labels=labels)
 
     @property
-    def for_each_team(self) -> tuple["RouteCriteria", ...]:
+    def for_each_team(self) -> tuple[RouteCriteria, ...]:
         """The criteria of an alert for several Opsgenie teams, as if it had been sent to each of them alone."""
         return tuple(replace(self, annotations=each) for each in split_annotations_by_team(self.annotations))
 
@@ -135,7 +135,7 @@ class RouteCriteria:
         return (self.environment, *self.environments) if former is None else tuple(former.split(","))
 
     @property
-    def without_discovered_name(self) -> "RouteCriteria":
+    def without_discovered_name(self) -> RouteCriteria:
         """The criteria that the alert would have if its service had not been discovered."""
         return replace(self, services=self.established_services) if DISCOVERED_SERVICE in self.labels else self
 

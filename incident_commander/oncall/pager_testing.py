@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Iterable, MutableMapping
 from datetime import datetime, timedelta
 from math import ceil
-from typing import TypeVar
 from weakref import WeakKeyDictionary
 
 from incident_commander.core.files.toml_text import suggest_similar_word
@@ -17,7 +16,6 @@ from .replies.sent_pages import SentPages
 from .routes.routing import Recipient, Routing
 from .routes.unconnected import NOT_CONNECTED
 
-T = TypeVar("T")
 SUBJECT = "TEST: This is a test page"
 MAX_TEST_PAGES = 3
 """The maximum number of test pages that one worker sends to a channel within `TEST_WINDOW`."""
@@ -73,7 +71,9 @@ async def send_test(
     return (*await asyncio.gather(*(send(routing.channels[name]) for name in names)), *skipped)
 
 
-def count_test(tested_at: MutableMapping[T, list[datetime]], channels: Iterable[T], name: str, now: datetime) -> None:
+def count_test[T](
+    tested_at: MutableMapping[T, list[datetime]], channels: Iterable[T], name: str, now: datetime
+) -> None:
     """Add a test page on each channel to `tested_at`. Raises TooManyTests if one of them has reached the limit."""
     recent = {each: [at for at in tested_at.get(each, ()) if now - TEST_WINDOW < at <= now] for each in channels}
     if full := [times[0] for times in recent.values() if len(times) >= MAX_TEST_PAGES]:

@@ -9,10 +9,10 @@ import re
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import lru_cache
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 from urllib.parse import unquote
 
-FieldValue: TypeAlias = Any
+type FieldValue = Any
 """Any JSON value, or `MISSING`."""
 
 PAYLOAD_PREFIX = "payload:"
@@ -35,7 +35,7 @@ class PayloadField(NamedTuple):
         filters = (f":{name}/{_escape(argument)}" if argument else f":{name}" for name, argument in self.filters)
         return PAYLOAD_PREFIX + ".".join(_escape(key).replace(".", "%2E") for key in self.path) + "".join(filters)
 
-    def then(self, name: str, argument: str = "") -> "PayloadField":
+    def then(self, name: str, argument: str = "") -> PayloadField:
         """Return the field with one more filter."""
         return PayloadField(self.path, (*self.filters, (name, argument)))
 
@@ -47,7 +47,7 @@ class PayloadField(NamedTuple):
         for name, argument in self.filters:
             try:
                 value = _FILTERS[name](value, argument)
-            except (TypeError, ValueError, OverflowError):  # such as the length of a number
+            except TypeError, ValueError, OverflowError:  # such as the length of a number
                 value = MISSING
         if value is MISSING:
             return ""

@@ -186,7 +186,7 @@ def load_service_names(settings: Settings) -> dict[str, ServiceName]:
     return names
 
 
-def create_queue_clients(settings: Settings) -> "tuple[tuple[SqsQueue, Aws], ...]":
+def create_queue_clients(settings: Settings) -> tuple[tuple[SqsQueue, Aws], ...]:
     """Return each configured SQS queue with an AWS client.
 
     An account's own queue is read with its role. A queue of IC_SQS_QUEUE_URLS is too, unless its account has a tag.
@@ -212,7 +212,7 @@ def create_queue_clients(settings: Settings) -> "tuple[tuple[SqsQueue, Aws], ...
     return tuple((queue, Aws(queue.region or None, LIMITS, owner)) for queue, owner in owners.items())
 
 
-def create_ai_services(settings: Settings, database: Database) -> "AiServices | None":
+def create_ai_services(settings: Settings, database: Database) -> AiServices | None:
     """Create the AI services for AWS or another model endpoint. Return None if IC_AI is `off`.
 
     Raises:

@@ -101,7 +101,7 @@ def build_telemetry_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]
     return build_source_health_rows(states)
 
 
-def build_queue_rows(states: "Sequence[QueueState]") -> tuple[HealthRow, ...]:
+def build_queue_rows(states: Sequence[QueueState]) -> tuple[HealthRow, ...]:
     """Return a health row for each queue."""
     return tuple(
         HealthRow.untested(each.name, each.detail)
@@ -120,7 +120,7 @@ def _model_rows(model: LiveModel) -> tuple[HealthRow, ...]:
     return _build_ai_row(model.services), HealthRow(name="end of life", state=ending.state, detail=ending.detail)
 
 
-def _build_ai_row(ai_services: "AiServices") -> HealthRow:
+def _build_ai_row(ai_services: AiServices) -> HealthRow:
     """Return the health row for the AI services, based on their most recent calls."""
     if (provider := ai_services.endpoint) is not None:
         who = f"{provider.endpoint.model} at {provider.endpoint.host}"

@@ -59,7 +59,7 @@ def coerce_number(value: JsonValue) -> float | None:
         return None
     try:
         read = float(value)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return read if math.isfinite(read) else None
 
@@ -118,6 +118,6 @@ def _iso_seconds(value: str) -> float | None:
     written = value.strip().removesuffix("UTC").rstrip()
     try:
         since = assume_utc(datetime.fromisoformat(written)).timestamp()
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return since if _MIN_EPOCH_SECONDS <= since <= _MAX_EPOCH_SECONDS else None

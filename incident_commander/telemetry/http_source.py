@@ -1,15 +1,12 @@
 """Provides the base class for telemetry sources that read from one JSON API."""
 
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete
 
 from .json_api import ApiError, JsonApi
 from .source import LastSeen, SourceState, State, TrackedSource
-
-T = TypeVar("T")
 
 
 class HttpSource(TrackedSource):
@@ -29,7 +26,7 @@ class HttpSource(TrackedSource):
             close()
         await self._api.close()
 
-    async def _tracked(self, reading: Awaitable[tuple[T, ...]], success: str) -> tuple[T, ...]:
+    async def _tracked[T](self, reading: Awaitable[tuple[T, ...]], success: str) -> tuple[T, ...]:
         """Await a read and record its outcome. `success` is a message with a placeholder for the number of items."""
         try:
             found = await reading

@@ -9,7 +9,7 @@ import math
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
-from typing import ClassVar, Literal, NamedTuple, TypeVar
+from typing import ClassVar, Literal, NamedTuple
 from urllib.parse import urlsplit
 
 import httpx
@@ -24,7 +24,6 @@ from .http_answers import HttpResponse, describe_no_response, send_http_query
 from .source import SourceMisconfigured
 from .ttl_cache import CachedClient
 
-A = TypeVar("A", bound=BaseModel)
 Parameters = Mapping[str, str | Sequence[str]]
 
 REQUEST_SECONDS = 10.0
@@ -105,7 +104,7 @@ class JsonApi(CachedClient, ABC):
         """The base URL, which has no credentials."""
         return self._url
 
-    async def ask(
+    async def ask[A: BaseModel](
         self,
         kind: type[A],
         method: Literal["GET", "POST"],

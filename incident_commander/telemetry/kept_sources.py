@@ -1,9 +1,7 @@
 """Lets a telemetry source, with its caches and connections, outlast a change of the other sources."""
 
 from collections.abc import Callable
-from typing import TypeVar, cast
-
-T = TypeVar("T")
+from typing import cast
 
 
 class KeptSources:
@@ -13,11 +11,11 @@ class KeptSources:
         earlier: Those of the previous configuration.
     """
 
-    def __init__(self, earlier: "KeptSources | None" = None) -> None:
+    def __init__(self, earlier: KeptSources | None = None) -> None:
         self._earlier = earlier._kept if earlier else {}
         self._kept: dict[str, tuple[object, object]] = {}
 
-    def obtain(self, name: str, inputs: object, create: Callable[[], T]) -> T:
+    def obtain[T](self, name: str, inputs: object, create: Callable[[], T]) -> T:
         """Return the earlier source of this name if its inputs were the same, or else a new one."""
         earlier = self._earlier.get(name)
         source = cast(T, earlier[1]) if earlier and earlier[0] == inputs else create()

@@ -5,15 +5,12 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap, Incomplete, LogRecord, Window, mark_logs_as_sample
 
 from .json_api import ApiError, JsonApi
 from .ttl_cache import TtlCache
-
-C = TypeVar("C")
 
 A_PAGE = 1000
 MAX_PAGES = 3
@@ -24,7 +21,7 @@ _MINUTE = 60_000
 
 
 @dataclass(frozen=True, slots=True)
-class LogLinePage(Generic[C]):
+class LogLinePage[C]:
     """One page of log lines.
 
     Attributes:
@@ -37,7 +34,7 @@ class LogLinePage(Generic[C]):
     gaps: tuple[Gap, ...] = ()
 
 
-class LogPages(ABC, Generic[C]):
+class LogPages[C](ABC):
     """A base class for paginated log sources. Implements `LogsPort`.
 
     Results are cached for up to a minute, because several stages of an incident response read the same window.

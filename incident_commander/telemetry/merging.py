@@ -7,7 +7,6 @@ If no source answers, SourceUnavailable is raised.
 import asyncio
 from collections.abc import Awaitable, Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 from incident_commander.core.ports import (
     ChangesPort,
@@ -34,8 +33,6 @@ from incident_commander.core.utilities.grouping import deduplicate_by_key, group
 from .topology.assumed_calls import add_assumed_calls
 from .topology.latest import LatestTopology
 from .topology.merging import merge_topologies
-
-T = TypeVar("T")
 
 
 @dataclass(eq=False)
@@ -67,7 +64,7 @@ class PlacedMetrics:
     def __init__(self, places: Sequence[tuple[str, MetricsPort]]) -> None:
         self._places = places
 
-    def without(self, sources: Sequence[MetricsPort]) -> "PlacedMetrics":
+    def without(self, sources: Sequence[MetricsPort]) -> PlacedMetrics:
         """Return a reader for the other places."""
         return PlacedMetrics([(place, source) for place, source in self._places if source not in sources])
 
@@ -174,7 +171,7 @@ class MergedTopology:
         return self._last[1]
 
 
-async def _all(readings: Iterable[Awaitable[T]]) -> tuple[list[T], tuple[Gap, ...]]:
+async def _all[T](readings: Iterable[Awaitable[T]]) -> tuple[list[T], tuple[Gap, ...]]:
     """Return the results of the available sources, and the gaps of all sources.
 
     If at least one source responds, no gap is reported for sources that are not configured for this data.
@@ -202,7 +199,7 @@ def _gaps(answer: object) -> tuple[Gap, ...]:
     return answer.gaps if isinstance(answer, Incomplete) else ()
 
 
-def _told(read: Iterable[T], gaps: tuple[Gap, ...]) -> tuple[T, ...]:
+def _told[T](read: Iterable[T], gaps: tuple[Gap, ...]) -> tuple[T, ...]:
     return Incomplete(read, gaps) if gaps else tuple(read)
 
 

@@ -5,7 +5,6 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from itertools import islice
-from typing import TypeVar
 
 import numpy as np
 from pydantic import TypeAdapter
@@ -28,8 +27,6 @@ from incident_commander.core.telemetry import (
 
 from .source import LastSeen, SourceState, TrackedSource, summarise_gaps
 from .sources import Sources, add_change_sources
-
-Item = TypeVar("Item", MetricSeries, LogRecord, Span, Change)
 
 READ_SECONDS = 20.0
 """The time limit for one call to a plugin's reader."""
@@ -99,7 +96,9 @@ class PluginSource(TrackedSource):
             return self._last.note("down", summarise_gaps(gaps))
         return self._last.note("ok", f"it provides {', '.join(methods)}")
 
-    async def _items(self, signal: Signal, kind: type[Item], window: Window) -> tuple[Item, ...]:
+    async def _items[Item: (MetricSeries, LogRecord, Span, Change)](
+        self, signal: Signal, kind: type[Item], window: Window
+    ) -> tuple[Item, ...]:
         def read() -> list[Item]:
             returned = getattr(self._plugin.value, signal)(window)
             return [_validate_item(each, kind, self._name) for each in islice(returned, MAX_ITEMS + 1)]
@@ -131,7 +130,7 @@ def _topology(reader: object) -> Topology:
     return found
 
 
-def _validate_item(item: object, kind: type[Item], source: str) -> Item:
+def _validate_item[Item: (MetricSeries, LogRecord, Span, Change)](item: object, kind: type[Item], source: str) -> Item:
     """Validate an item that a plugin returned, and return a copy with its `source` set.
 
     An invalid item raises an error here, because it would otherwise break the analysis of all other telemetry.
@@ -146,7 +145,7 @@ def _validate_item(item: object, kind: type[Item], source: str) -> Item:
             raise TypeError("the service, metric and unit of a series must be strings")
         if times.ndim != 1 or times.shape != values.shape or not times.size or not (np.diff(times) > 0).all():
             raise ValueError(f"the series {item.metric} needs ascending timestamps and one value for each of them")
-        if not np.isfinite((times, values)).all():
+        if not (np.isfinite(times) & np.isfinite(values)).all():
             raise ValueError(f"the series {item.metric} has a value that is not finite; leave missing samples out")
         return replace(item, timestamps=times, values=values, source=source)
     _RECORDS[kind].validate_python({name: getattr(item, name) for name in item.__slots__})

@@ -85,7 +85,7 @@ class Sources:
 
         return replace(whole, with_accounts=with_accounts) if len(self.aws) > 1 else whole
 
-    def _without(self, skipped: Sequence[AccountSource]) -> "Sources":
+    def _without(self, skipped: Sequence[AccountSource]) -> Sources:
         lists = {each.name: value for each in fields(self) if isinstance(value := getattr(self, each.name), tuple)}
         kept: dict[str, Any] = {name: tuple(s for s in old if s not in skipped) for name, old in lists.items()}
         metrics = (each.without(skipped) if isinstance(each, PlacedMetrics) else each for each in self.metrics)
@@ -126,7 +126,7 @@ class Sources:
         topology = MergedTopology(self.topology) if self.topology else NoTelemetry()
         return (*ports, *(create_scanner(topology) for create_scanner in self.scanners))
 
-    def apply_search(self, search: LogSearch) -> "Sources":
+    def apply_search(self, search: LogSearch) -> Sources:
         """Return these sources with a search that log files and hosts apply before they sample their lines.
 
         Log servers never get the search. They match unmasked text, so their answers would reveal masked values.
@@ -134,7 +134,7 @@ class Sources:
         logs = tuple(each.apply_search(search) if isinstance(each, LogFilesSource) else each for each in self.logs)
         return replace(self, logs=logs, hosts=self.hosts.apply_search(search) if self.hosts else None)
 
-    def append_sources(self, later: "Sources") -> "Sources":
+    def append_sources(self, later: Sources) -> Sources:
         """Return these sources with the metrics, logs, traces and topology sources of `later` appended."""
         return replace(
             self,

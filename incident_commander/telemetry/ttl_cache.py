@@ -4,22 +4,18 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Hashable
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
-
-K = TypeVar("K", bound=Hashable)
-T = TypeVar("T")
-Cache = TypeVar("Cache", bound="TtlCache[Any, Any]")
+from typing import Any
 
 _LACKING_SECONDS = 60.0
 
 
 @dataclass(frozen=True, slots=True)
-class _Entry(Generic[T]):
+class _Entry[T]:
     task: asyncio.Task[T]
     begun_at: float
 
 
-class TtlCache(Generic[K, T]):
+class TtlCache[K: Hashable, T]:
     """A keyed cache of recent results. If a read fails, all waiting callers get the error and nothing is cached.
 
     A read continues if its caller is cancelled, so that the next caller gets the result.
@@ -88,7 +84,7 @@ class CachedClient:
     def __init__(self) -> None:
         self._caches: list[TtlCache[Any, Any]] = []
 
-    def attach_cache(self, cache: Cache) -> Cache:
+    def attach_cache[Cache: TtlCache[Any, Any]](self, cache: Cache) -> Cache:
         """Have `close` cancel the running reads of a cache that uses this client, and return the cache."""
         self._caches.append(cache)
         return cache
@@ -98,5 +94,5 @@ class CachedClient:
             cache.close()
 
 
-async def _run(read: Callable[[], Awaitable[T]]) -> T:
+async def _run[T](read: Callable[[], Awaitable[T]]) -> T:
     return await read()

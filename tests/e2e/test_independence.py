@@ -122,6 +122,6 @@ def _demo_run() -> int | None:
         try:
             if {b"record", b"memory_leak", b"40404"} <= set(command.read_bytes().split(b"\0")):
                 return os.getpgid(int(command.parent.name))
-        except (FileNotFoundError, ProcessLookupError):
+        except FileNotFoundError, ProcessLookupError:
             continue
     return None

@@ -65,7 +65,7 @@ _ENVIRONMENT = {**probe.COMMAND_ENVIRONMENT, "HOME": "/root"}
 @contextlib.contextmanager
 def private_host(
     shared: Sequence[Path] = (), first_process: Sequence[str] = ("bash", "-c", "read"), launcher: Sequence[str] = ()
-) -> Iterator["PrivateHost"]:
+) -> Iterator[PrivateHost]:
     """Start a host named web-1, and end all of its processes afterwards.
 
     Args:
@@ -166,7 +166,7 @@ class PrivateHost:
         return ProbeClient(DirectTransport(self, max_characters))
 
     @contextlib.contextmanager
-    def sshd(self, configuration: str = "") -> Iterator["SshServer"]:
+    def sshd(self, configuration: str = "") -> Iterator[SshServer]:
         """Run the host's sshd behind a free port of this machine's 127.0.0.1."""
         require_programs("/usr/sbin/sshd", "ssh-keygen")
         self.run("mkdir -p /run/sshd")  # systemd mounts a /run of its own.

@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
-from typing import TypeVar
 
 import httpx
 
@@ -16,8 +15,6 @@ from incident_commander.incidents.stage_context import load_record
 from incident_commander.server.composition import Commander, build_commander, open_worker
 
 from ..core.store.databases import Home
-
-T = TypeVar("T")
 
 
 @asynccontextmanager
@@ -41,7 +38,7 @@ async def post(serving: Commander, *labels: dict[str, str], status: str = "firin
     return [IncidentId(outcome["incident_id"]) for outcome in answer.json()["outcomes"]]
 
 
-async def first(serving: Commander, answer: Callable[[], Awaitable[T | None]]) -> T:
+async def first[T](serving: Commander, answer: Callable[[], Awaitable[T | None]]) -> T:
     """The first answer that is not None, asked anew after every commit."""
     changed = asyncio.Event()
     stop = serving.database.subscribe(lambda _: changed.set())

@@ -33,7 +33,6 @@ from ..web.api.acting import ACTING, TOKEN
 from .serving import begun, commander, ended, first, handed_over, post
 
 pytestmark = [
-    pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning"),
     pytest.mark.usefixtures("processes"),
 ]
 

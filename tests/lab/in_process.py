@@ -8,7 +8,6 @@ from contextlib import asynccontextmanager, contextmanager
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cache, partial
-from typing import TypeVar
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.plan import ApprovalAnswer
@@ -23,8 +22,6 @@ from incident_commander.incidents.workers import Timed, Workers
 from incident_commander.server.composition.foundation import Foundation, build_foundation
 from incident_commander.server.operating.data_folder import prepare_data_folder
 
-T = TypeVar("T")
-
 
 class ReplayFailed(Exception):
     """The product reported an error, so its answers say nothing about the diagnosis."""
@@ -33,7 +30,7 @@ class ReplayFailed(Exception):
 class InThisProcess(Workers):
     """Workers that call each agent directly."""
 
-    async def _submit(self, function: Callable[..., T], *args: object, **kwargs: object) -> Timed[T]:
+    async def _submit[T](self, function: Callable[..., T], *args: object, **kwargs: object) -> Timed[T]:
         started_at, start = datetime.now(UTC), time.perf_counter()
         value = function(*args, **kwargs)
         return Timed(value, started_at, (time.perf_counter() - start) * 1000)
@@ -45,7 +42,7 @@ class Directly(Lifecycle):
     def __init__(self, database: Database, environments: Environments, stages: Stages) -> None:
         super().__init__(database, environments, stages, _no_practice)
 
-    async def _durably(self, options: object, work: Callable[[], Awaitable[T]]) -> T:
+    async def _durably[T](self, options: object, work: Callable[[], Awaitable[T]]) -> T:
         return await work()
 
     async def _await_answer(self, incident_id: IncidentId, round: int) -> ApprovalAnswer:

@@ -72,7 +72,7 @@ class Recording:
     reports: Mapping[str, Sequence[Json]] = field(default_factory=dict)
 
     @classmethod
-    def from_run(cls, folder: Path) -> "Recording":
+    def from_run(cls, folder: Path) -> Recording:
         """Read the files that the recorder wrote."""
         facts = json.loads((folder / "recording.json").read_text())
         sizes, logs = facts.pop("log_sizes", {}), {}

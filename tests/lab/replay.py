@@ -10,7 +10,6 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, fields, replace
 from datetime import UTC, datetime
-from typing import TypeVar
 
 from incident_commander.alerts import Parsed, parse_pagerduty_change
 from incident_commander.alerts.sources import ENDPOINTS
@@ -47,7 +46,6 @@ from .untidy.activity import Activity
 from .untidy.day import plan_activities
 from .untidy.merging import add_activities
 
-T = TypeVar("T")
 SERVER_STARTS_SECONDS = 120.0
 """How long after Prometheus the server starts. It then checks its sources, and so discovers the services."""
 LAST_LOOK_SECONDS = 1.0
@@ -96,7 +94,7 @@ class Look:
     case: Case
 
 
-# At its end, `asyncio.run` in Python 3.11 formats its result twice, which would take seconds.
+# Formatting a replay would take seconds.
 @dataclass(repr=False)
 class Replayed:
     """What the product made of a recording.
@@ -183,7 +181,7 @@ def firing_alerts(recording: Recording) -> list[Alert]:
 @asynccontextmanager
 async def _played(
     system: System, recording: Recording, until: float | None, diagnose: bool, keep_cases: bool
-) -> AsyncIterator["_Server"]:
+) -> AsyncIterator[_Server]:
     end = recording.end if until is None else until
     looks = {fault["off"] - LAST_LOOK_SECONDS for fault in recording.faults} | ({until} if until else set())
     requests = deque(sorted(recording.requests, key=lambda request: request["at"]))
@@ -333,7 +331,7 @@ def _fires(request: Json) -> bool:
 
 
 class _NoAgents(Workers):
-    async def _submit(self, function: Callable[..., T], *args: object, **kwargs: object) -> Timed[T]:
+    async def _submit[T](self, function: Callable[..., T], *args: object, **kwargs: object) -> Timed[T]:
         raise ReplayFailed(f"{function.__module__} was called in a replay that must not diagnose.")
 
 

@@ -11,7 +11,6 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import TypeVar
 
 from . import recorder
 from .containers import remove_cgroups
@@ -20,7 +19,6 @@ from .host import Host
 from .installation import install
 from .isolation import PROJECT, continue_below_init, furnish, in_new_host
 
-T = TypeVar("T")
 FOLDER = Path(tempfile.gettempdir()) / "lab"
 LIVE = "live"
 """The name of the copy that `up` starts."""
@@ -82,7 +80,7 @@ def record(system: System, scenarios: list[str], at_once: int, trial: bool, base
     return all(staggered(one, scenarios, at_once))
 
 
-def staggered(run: Callable[[str], T], names: list[str], at_once: int) -> list[T]:
+def staggered[T](run: Callable[[str], T], names: list[str], at_once: int) -> list[T]:
     """Call a function for each name, several at a time. The first calls start apart, because booting is costly."""
     with ThreadPoolExecutor(at_once) as pool:
         results = []

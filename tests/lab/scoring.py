@@ -15,7 +15,6 @@ from dataclasses import asdict
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 from . import archive, systems
 from .clue_scores import score_clues
@@ -26,7 +25,6 @@ from .isolation import PROJECT
 from .recording import Json
 from .replay import Replayed, replay
 
-T = TypeVar("T")
 FIRST_CONTACT = "first-contact.json"
 SEEN_BEFORE = ("realshop", "othershop", "thirdshop")
 """The diagnosis was developed on these systems, so they have no first-contact score."""
@@ -163,7 +161,7 @@ def _scored(system: System, raw: bool) -> Json:
     return {"totals": totals_of(results), "scenarios": results}
 
 
-def _for_each(system: System, raw: bool, judge: Callable[[System, Replayed], T], diagnose: bool) -> list[Json]:
+def _for_each[T](system: System, raw: bool, judge: Callable[[System, Replayed], T], diagnose: bool) -> list[Json]:
     if not (names := archive.scenarios(system, raw)):
         remedy = "Record some first." if raw else f"Run `scripts/lab pack {system.name}`, or add --raw."
         raise NotScored(f"{system.name} has no {'finished runs' if raw else 'packed recordings'}. {remedy}")
@@ -175,7 +173,7 @@ def _for_each(system: System, raw: bool, judge: Callable[[System, Replayed], T],
         return list(pool.map(partial(_one, system.name, raw, judge, diagnose), names))
 
 
-def _one(system: System | str, raw: bool, judge: Callable[[System, Replayed], T], diagnose: bool, name: str) -> Json:
+def _one[T](system: System | str, raw: bool, judge: Callable[[System, Replayed], T], diagnose: bool, name: str) -> Json:
     """Score one recording. Another process receives the system's name, because its steps cannot be pickled."""
     system = systems.named(system) if isinstance(system, str) else system
     try:

@@ -12,7 +12,7 @@ from .. import http_client
 from ..oncall.test_delivery import acknowledgeable, with_ana
 from ..running import REPOSITORY, ProcessGroup, free_port
 
-pytestmark = [pytest.mark.full, pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")]
+pytestmark = pytest.mark.full
 
 PROGRAMS = REPOSITORY / ".data/servers/channels/bin"
 FOOTER = "Acknowledge: https://ic.example/api/ack/inc-1/a_b-c"

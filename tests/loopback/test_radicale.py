@@ -13,8 +13,6 @@ from ..oncall.schedules.test_reading import doctor
 from ..telemetry.json_server import Reply, Request, json_server
 from .radicale import LOGIN, PATHS, RECORDING, Radicale, radicale
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 
 class Recorded(Radicale):
     stage = ""

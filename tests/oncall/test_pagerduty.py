@@ -37,8 +37,6 @@ from ..web.api.served import assert_refused, client_of
 from .outage import diagnosis
 from .test_service import breaks, happened, notifying, until
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 ONE, KEY = IncidentId("inc-1"), "k" * 32
 CHANNEL = f"pagerduty://{KEY}@token"
 ANA = {"id": "PANA", "type": "user_reference", "summary": "Ana"}

@@ -24,9 +24,6 @@ from ..core.store.databases import Home, alert, incident, opened
 from ..loopback.receiver import Receiver, receiving
 from .outage import diagnosis
 
-# Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 
 async def breaks(database: Database, incident_id: str, severity: Severity = "high", **changes: object) -> None:
     """An incident that the agents looked at and handed to a person."""

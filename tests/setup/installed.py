@@ -2,12 +2,15 @@
 
 import json
 import subprocess
+import sys
 from collections.abc import Sequence
 from pathlib import Path
 
 from . import visitor
 
 NOTIFY_URLS = json.dumps([f"json://127.0.0.1:{visitor.WEBHOOK_PORT}"])
+PYTHON_HOME = Path(sys.base_prefix).resolve()
+"""The Python that runs the tests. Hosts and images get it as /usr/local, because that of Debian is too old."""
 
 
 def check_server(python: Sequence[str], token: str, alert_name: str, earlier_alerts: Sequence[str] = ()) -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from ..running import REPOSITORY, require_program
-from .installed import NOTIFY_URLS, check_server
+from .installed import NOTIFY_URLS, PYTHON_HOME, check_server
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(2400)]
 
@@ -76,12 +76,14 @@ def podman(external_programs, tmp_path_factory):
         require_program(program)
     if os.geteuid() != 0:
         pytest.skip("Making the base image needs root.")
+    if Path("/usr") == PYTHON_HOME:
+        pytest.skip("The base image needs a Python that is installed in a folder of its own.")
     podman = Podman(tmp_path_factory.mktemp("podman"))
     try:
         base = podman.folder / "base.tar"
         without_own_network = '--customize-hook=rm "$1/etc/resolv.conf" "$1/etc/hostname"'
-        packages = "--include=python3-venv,python-is-python3,ca-certificates"
-        run("mmdebstrap", "--variant=apt", packages, without_own_network, "bookworm", base)
+        python = f"--customize-hook=sync-in '{PYTHON_HOME}' /usr/local"
+        run("mmdebstrap", "--variant=apt", "--include=ca-certificates", python, without_own_network, "bookworm", base)
         podman.run("import", base, BASE)
         trial = subprocess.run(
             podman.command("run", "--rm", *RESTRICTIONS, BASE, "true"), capture_output=True, text=True

@@ -71,8 +71,8 @@ def test_setup_without_a_python_says_what_to_install(tmp_path: Path, bin_folder:
     program(bin_folder / "python3", "echo False")
     done = run("bash", checkout / "scripts" / "setup", env={"PATH": str(bin_folder)}, cwd=tmp_path)
     assert done.returncode == 1
-    assert "no Python 3.11 or newer" in done.stderr
-    assert "apt-get install python3" in done.stderr
+    assert "no Python 3.15 or newer" in done.stderr
+    assert "uv python install 3.15" in done.stderr
     assert not (checkout / ".venv").exists()
 
 

@@ -9,7 +9,7 @@ import pytest
 from ..hosts.private_host import PrivateHost, require_programs, wait_until
 from ..hosts.systemd_host import systemd_host
 from ..running import REPOSITORY
-from .installed import NOTIFY_URLS, check_server
+from .installed import NOTIFY_URLS, PYTHON_HOME, check_server
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(1800), pytest.mark.usefixtures("external_programs")]
 
@@ -23,12 +23,11 @@ STEPS = re.search(
 def host(request, tmp_path):
     """A host on which the steps have run. It has no network, so pip installs from a folder."""
     require_programs("useradd", "openssl")
-    if subprocess.run(["/usr/bin/python3", "-c", "import ensurepip, tomllib"], capture_output=True).returncode:
-        pytest.skip("The system needs Python 3.11 or newer, with python3-venv.")
     release = request.getfixturevalue("release")
-    with systemd_host(shared=[release, tmp_path]) as host:
+    with systemd_host(shared=[release, tmp_path, PYTHON_HOME]) as host:
         download = ["download", "--quiet", "--no-deps", "--dest", tmp_path, "-r", release / "requirements.txt"]
-        subprocess.run([sys.executable, "-m", "pip", "--python=/usr/bin/python3", *download], check=True)
+        subprocess.run([sys.executable, "-m", "pip", *download], check=True)
+        host.run(f"mount --bind '{PYTHON_HOME}' /usr/local")
         host.run("mount -t tmpfs -o mode=755,size=2g tmpfs /opt; mkdir -p /etc/systemd/system")
         host.run(f"export PIP_NO_INDEX=1 PIP_FIND_LINKS='{tmp_path}'; cd '{release}'\n{STEPS}")
         yield host

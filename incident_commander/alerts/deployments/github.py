@@ -88,7 +88,7 @@ def _payload(deployment: JsonValue) -> JsonValue:
     if isinstance(payload, str):
         try:
             payload = json.loads(payload)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return None
     return payload
 

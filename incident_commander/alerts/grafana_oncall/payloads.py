@@ -101,7 +101,7 @@ def parse_integration_notification(integration: Integration, envelope: SnsEnvelo
     """Return the alerts in a verified notification from Amazon SNS. Any message is an alert, even plain text."""
     try:
         body = json.loads(envelope.message)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         body = envelope.message
     payload = body if isinstance(body, dict) else {"message": body}
     with suppress(BadAlert):

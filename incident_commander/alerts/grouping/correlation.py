@@ -144,7 +144,7 @@ class _Hop(NamedTuple):
     is_inferred: bool
     is_assumed: bool
 
-    def may_follow(self, last: "_Hop") -> bool:
+    def may_follow(self, last: _Hop) -> bool:
         if self.is_down == last.is_down:
             return True
         return not (self.is_inferred or last.is_inferred) if self.is_down else not (self.is_assumed or last.is_assumed)

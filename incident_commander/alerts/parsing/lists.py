@@ -1,7 +1,6 @@
 """Reads a list of alerts, accepting the valid ones even if others are invalid."""
 
 from collections.abc import Callable, Iterable
-from typing import TypeVar
 
 from pydantic import JsonValue
 
@@ -9,8 +8,6 @@ from incident_commander.core.alert import Alert
 
 from .bad_alert import BadAlert, Parsed, TooManyAlerts
 from .limits import MAX_ALERTS
-
-T = TypeVar("T")
 
 
 def read_list(value: JsonValue, field: str) -> list[JsonValue]:
@@ -32,7 +29,7 @@ def read_list(value: JsonValue, field: str) -> list[JsonValue]:
     return value
 
 
-def read_alerts(entries: Iterable[T], path: str, read: Callable[[T, str, list[str]], Alert | None]) -> Parsed:
+def read_alerts[T](entries: Iterable[T], path: str, read: Callable[[T, str, list[str]], Alert | None]) -> Parsed:
     """Parse each alert in a list, collecting an error for each invalid alert.
 
     Args:

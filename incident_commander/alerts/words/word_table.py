@@ -2,17 +2,16 @@
 
 import re
 from functools import lru_cache
-from typing import Generic, Self, TypeVar
+from typing import Self
 
 from pydantic import PrivateAttr, model_validator
 
 from incident_commander.core.base import Value
 
-M = TypeVar("M", bound=str)
 _NOT_LETTERS = re.compile(r"[\W_]+")
 
 
-class WordTable(Value, Generic[M]):
+class WordTable[M: str](Value):
     """A table of the words for each severity or status, as listed in `severity.toml` and `status.toml`.
 
     Attributes:
@@ -38,7 +37,7 @@ class WordTable(Value, Generic[M]):
         return next((meanings[word] for meanings in tables if word in meanings), None)
 
 
-def _by_word(name: str, words: dict[M, tuple[str, ...]]) -> dict[str, M]:
+def _by_word[M: str](name: str, words: dict[M, tuple[str, ...]]) -> dict[str, M]:
     """Map each word to its meaning. Raises ValueError if a word is listed under two meanings."""
     found: dict[str, M] = {}
     for meaning, listed in words.items():

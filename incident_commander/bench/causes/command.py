@@ -93,7 +93,7 @@ def _lab_and_other_sets(names: list[str]) -> tuple[list[str], list[str]]:
     return [name for name in names if is_lab(name)], [name for name in names if not is_lab(name)]
 
 
-def _mode(*, fit: bool, shipped: bool) -> "Mode":
+def _mode(*, fit: bool, shipped: bool) -> Mode:
     if fit:
         return "fitted"
     return "shipped" if shipped else "held_out"

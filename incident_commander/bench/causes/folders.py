@@ -94,7 +94,7 @@ def read_archived_cases(set_name: str, archive: Path) -> Iterator[LabelledCase]:
 
 
 def _unpack(archive: Path, folder: Path) -> None:
-    """Extract only regular files, and never outside `folder`. The built-in `tarfile` filters require Python 3.11.4."""
+    """Extract only regular files, and never outside `folder`."""
     unpacked_bytes = 0
     with tarfile.open(archive, "r:xz") as packed:
         for member in packed:

@@ -34,7 +34,7 @@ class LabelledCase:
     group: str = ""
     other_kinds: tuple[str, ...] = ()
 
-    def as_discovered(self) -> "LabelledCase":
+    def as_discovered(self) -> LabelledCase:
         """Return the case as a team with only Prometheus would have it: no list of calls is known to be complete."""
         topology = self.observations.topology.with_unknown_calls()
         return replace(self, observations=replace(self.observations, topology=topology))

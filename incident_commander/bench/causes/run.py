@@ -44,7 +44,7 @@ def run_causes(
     mode: Mode = "held_out",
     *,
     with_ablation: bool = False,
-    trial: "ModelTrial | None" = None,
+    trial: ModelTrial | None = None,
     max_asked: int | None = None,
 ) -> CausesReport:
     """Diagnose every case of the sets, and compare the answers with the labels.
@@ -109,7 +109,7 @@ def _score(case: _Case, waiting: IO[bytes], weights: Weights) -> CaseScore:
 
 
 def _ask_model(
-    trial: "ModelTrial",
+    trial: ModelTrial,
     max_asked: int | None,
     cases: Sequence[_Case],
     scores: Sequence[CaseScore],

@@ -57,7 +57,7 @@ def measure_footprint(
     return figures
 
 
-def _measure_round(versions: list["_Version"], settle_seconds: float, idle_seconds: float) -> None:
+def _measure_round(versions: list[_Version], settle_seconds: float, idle_seconds: float) -> None:
     with contextlib.ExitStack() as stack:
         servers = {version: version.start(stack) for version in versions}
         time.sleep(settle_seconds)

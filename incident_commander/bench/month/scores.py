@@ -182,7 +182,7 @@ def _total(amounts: Sequence[float], start: float = 0.0) -> Estimate:
 
 
 def _statistic(
-    rows: Sequence[Sequence[float]], compute: Callable[[FloatArray], "float | np.floating"]
+    rows: Sequence[Sequence[float]], compute: Callable[[FloatArray], float | np.floating]
 ) -> Estimate | None:
     """Compute a statistic and its bootstrap interval from one row for each problem.
 

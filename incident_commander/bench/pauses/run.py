@@ -52,7 +52,7 @@ def measure_pauses(team: LargeTeam, parts: Collection[str]) -> Iterator[Benchmar
 
 
 @contextlib.contextmanager
-def _server(team: LargeTeam, *, has_routes_file: bool) -> Iterator["_Server"]:
+def _server(team: LargeTeam, *, has_routes_file: bool) -> Iterator[_Server]:
     with open_installation(short=False) as site:
         yield _Server(site, team, has_routes_file)
 

@@ -98,7 +98,7 @@ async def measure_growth(
             return await _measure(_Server(commander, services, began), later)
 
 
-async def _measure(server: "_Server", later: Sequence[timedelta]) -> DatabaseGrowth:
+async def _measure(server: _Server, later: Sequence[timedelta]) -> DatabaseGrowth:
     empty = server.stored_bytes()
     for after in (timedelta(0), *AFTER, *later[:_SETTLING_CHECKS]):
         incidents = await server.go_to(after)

@@ -37,7 +37,7 @@ class MetricTable:
     columns: dict[tuple[str, str, str], int]
     values: FloatArray
 
-    def rows(self, first: int, last: int | None = None) -> "MetricTable":
+    def rows(self, first: int, last: int | None = None) -> MetricTable:
         """Return the rows from `first` up to `last` (exclusive)."""
         return MetricTable(self.timestamps[first:last], self.columns, self.values[first:last])
 

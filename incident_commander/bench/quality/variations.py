@@ -10,7 +10,6 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
-from typing import TypeVar
 
 import numpy as np
 
@@ -20,8 +19,6 @@ from incident_commander.core.telemetry import MetricSeries, Observations, Signal
 from incident_commander.demo.replay.rebuilding import Withheld, withhold_telemetry
 from incident_commander.diagnosis.meaning.lexicon import split_metric_name
 from incident_commander.diagnosis.root_cause.incident_reading import IncidentReading
-
-T = TypeVar("T")
 
 _SYNONYMS = {
     "latency": "duration", "utilization": "usage", "memory": "mem", "error": "failure", "errors": "failures",
@@ -135,7 +132,7 @@ def _shorter(series: MetricSeries) -> MetricSeries:
 
 
 def _shuffle_telemetry(question: DiagnosisInput) -> DiagnosisInput:
-    def shuffled(items: tuple[T, ...]) -> tuple[T, ...]:
+    def shuffled[T](items: tuple[T, ...]) -> tuple[T, ...]:
         return tuple(random.Random(1).sample(items, len(items)))
 
     seen = question.observations

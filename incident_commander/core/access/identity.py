@@ -81,7 +81,7 @@ class Identity:
         """Identify the sender as `of` does, but return the anonymous visitor instead of raising an error."""
         try:
             return await self.of(request)
-        except (Unauthenticated, TooManyAttempts, Forbidden, BadAccount):
+        except Unauthenticated, TooManyAttempts, Forbidden, BadAccount:
             return self.nobody
         except (TokenUnusable, SQLAlchemyError, DatabaseClosed) as error:
             log.warning("a credential could not be checked: %s", type(error).__name__)

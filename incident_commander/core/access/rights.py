@@ -52,10 +52,10 @@ class Rights:
             held.update((right, service) for right in ROLES[role] for service in services)
         return cls(frozenset(held))
 
-    def __or__(self, other: "Rights") -> "Rights":
+    def __or__(self, other: Rights) -> Rights:
         return Rights(self.held | other.held)
 
-    def only(self, scopes: Sequence[str]) -> "Rights":
+    def only(self, scopes: Sequence[str]) -> Rights:
         """Return only the rights that are listed in a token's scopes."""
         return Rights(frozenset(pair for pair in self.held if pair[0] in scopes))
 
@@ -63,7 +63,7 @@ class Rights:
         """Return whether the right is granted for all services or for at least one of the given services."""
         return (right, None) in self.held or any((right, name.lower()) in self.held for name in services)
 
-    def covers(self, other: "Rights") -> bool:
+    def covers(self, other: Rights) -> bool:
         """Return whether these rights allow everything that the other ones do."""
         return all(self.has(right, [service] if service else ()) for right, service in other.held)
 

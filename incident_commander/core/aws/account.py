@@ -194,7 +194,7 @@ class AllowedValues(Value):
         doubled = min(max(2 * int(float(current)), lowest), highest) if current else highest
         return next((value for value in map(str, (doubled, lowest, highest)) if value != current), "")
 
-    def narrow(self, lowest: str, highest: str) -> "AllowedValues":
+    def narrow(self, lowest: str, highest: str) -> AllowedValues:
         """Return the range within further bounds. A bound that is not a whole number is ignored."""
         if self.range is None:
             return self

@@ -2,7 +2,6 @@
 
 import sys
 from collections.abc import Callable
-from typing import TypeVar
 
 from cryptography.fernet import InvalidToken
 from pydantic import JsonValue
@@ -14,8 +13,6 @@ from ..store.upkeep.before_start import read_value_document
 from .saved_variables import SAVED_VARIABLES, UNSAVED_SETTINGS
 from .secret_key import load_ledger_key
 from .stored import KEYS_FOR_ACTIONS, KEYS_FOR_READING, SECTION_TEXTS, SavedSections
-
-T = TypeVar("T")
 
 
 def read_installed_settings(read: Callable[[AppliedSettings | None], Settings] = read_settings) -> Settings:
@@ -51,14 +48,14 @@ def load_saved_variables(settings: Settings) -> dict[str, JsonValue]:
     return {name: value for name, value in (saved or {}).items() if name not in UNSAVED_SETTINGS}
 
 
-def _load_value(settings: Settings, key: EncryptedKey[T]) -> T | None:
+def _load_value[T](settings: Settings, key: EncryptedKey[T]) -> T | None:
     document = read_value_document(settings.resolved_database_url(), key.stored)
     if document is None:
         return None
     ledger_key = load_ledger_key(settings)
     try:
         return key.content.validate_json(ledger_key.cipher.decrypt(key.stored.parse(document).encrypted))
-    except (InvalidToken, ValueError):  # The error of a parser can quote a secret.
+    except InvalidToken, ValueError:  # The error of a parser can quote a secret.
         raise LedgerKeyUnusable(
             "the saved configuration cannot be decrypted; restore the installation's key, or set the IC_SECRET_KEY "
             "that the other workers have"

@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 from dataclasses import KW_ONLY, dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ..health import SETUP_PATH, HealthRow
 from ..settings import Settings
@@ -10,11 +10,9 @@ from ..store import Database, Unit
 from ..store.encrypted import EncryptedKey, EncryptedValues, Unreadable
 from ..store.keys import ValueKey
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, eq=False)
-class SavedValue(Generic[T]):
+class SavedValue[T]:
     """A saved value. `add_to` puts it into the settings, in which `find` finds it.
 
     Attributes:

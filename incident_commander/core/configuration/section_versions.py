@@ -4,7 +4,7 @@ import math
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -37,17 +37,15 @@ class SectionVersion:
     ) -> None:
         self.section, self.settings, self.problem = section, settings, problem
         self.identity = section.identify_version(settings)
-        # In Python 3.11, `cached_property` has one lock for all instances, so a slow build would delay the others.
-        self._build = cache(lambda: section.require_usable(settings))
 
-    @property
+    @cached_property
     def value(self) -> Any:  # noqa: ANN401 - each section has another type
         """What the section's `build` makes of this version, or None if the section is off or not configured."""
-        return self._build()
+        return self.section.require_usable(self.settings)
 
     def find_problem(self) -> str:
         """Build the value. Return why that fails, or an empty string."""
-        return explain_failure(self._build)
+        return explain_failure(lambda: self.value)
 
 
 class VersionChooser:

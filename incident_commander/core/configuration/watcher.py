@@ -3,7 +3,7 @@
 import asyncio
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from ..health import HealthRow
 from ..settings import Settings
@@ -15,8 +15,6 @@ from .section_files import SectionFiles, read_file_state
 from .section_group import SectionGroup
 from .section_problems import ReportedProblem
 from .section_versions import SectionVersion, VersionChooser
-
-T = TypeVar("T")
 
 LOOK_SECONDS = 1.0
 """How often each group looks for changes while the worker is not idle."""
@@ -60,7 +58,7 @@ class ConfigurationWatcher:
         """Return what `build` has made of the version in use, or None if the section is off or not configured."""
         return self.versions[section].value
 
-    def find_saved(self, saved: SavedValue[T]) -> T | None:
+    def find_saved[T](self, saved: SavedValue[T]) -> T | None:
         """Return a saved value as it was last read, whether it is valid or not."""
         values = (saved.find(group.saved) for group in self.groups.values())
         return next((value for value in values if value is not None), None)

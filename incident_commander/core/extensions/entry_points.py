@@ -107,7 +107,7 @@ def _scan_entry_points(path: tuple[str, ...]) -> tuple[DeclaredEntryPoint, ...]:
                 for group in GROUPS
                 for each in points.select(group=PREFIX + group)
             ]
-        except (OSError, ValueError, TypeError, KeyError):
+        except OSError, ValueError, TypeError, KeyError:
             _log.exception("folder=<%s> | the entry points of a package cannot be read", distribution.locate_file(""))
             continue
         # If a package is on the path twice, Python imports the first copy.

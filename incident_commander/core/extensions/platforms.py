@@ -4,13 +4,11 @@ Each package declares what it needs from a platform as an abstract class. `platf
 """
 
 from collections.abc import Callable
-from typing import TypeVar, cast
+from typing import cast
 
 from .entry_points import load_built_in_entry_points
 
-Role = TypeVar("Role")
 
-
-def list_platforms(role: Callable[..., Role]) -> tuple[Role, ...]:
+def list_platforms[Role](role: Callable[..., Role]) -> tuple[Role, ...]:
     """Return all platforms, configured or not, typed as the role that the caller needs. Their order is fixed."""
     return cast("tuple[Role, ...]", tuple(load_built_in_entry_points("platforms").values()))

@@ -8,7 +8,6 @@ from concurrent.futures import Future, wait
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import TypeVar
 
 from ..ports import CallFailed
 from ..privacy.redaction import redact_secrets
@@ -16,7 +15,6 @@ from ..privacy.secret_patterns import HIDDEN
 from .contracts import Options
 from .entry_points import DeclaredEntryPoint
 
-T = TypeVar("T")
 Expected = tuple[type[Exception], ...]
 
 FAILURE_SHOWN_FOR = timedelta(hours=1)
@@ -67,7 +65,7 @@ class Plugin:
         """The name of the entry point."""
         return self.declared.name
 
-    def call(self, function: Callable[[], T], seconds: float, expected: Expected = ()) -> T:
+    def call[T](self, function: Callable[[], T], seconds: float, expected: Expected = ()) -> T:
         """Call a function that runs the plugin's code, and return its result.
 
         Python cannot stop a thread, so after a timeout the plugin is not called again until the timed-out call has
@@ -81,7 +79,7 @@ class Plugin:
         wait((future,), seconds)
         return self._result(future, seconds, expected)
 
-    async def ask(self, function: Callable[[], T], seconds: float, expected: Expected = ()) -> T:
+    async def ask[T](self, function: Callable[[], T], seconds: float, expected: Expected = ()) -> T:
         """Run a function as `call` does, but without blocking the event loop."""
         future = self._start(function)
         await asyncio.wait((asyncio.wrap_future(future),), timeout=seconds)
@@ -111,7 +109,7 @@ class Plugin:
     def _file(self) -> Path:
         return self.failures / f"{self.declared.group}.{self.name}.txt"
 
-    def _start(self, function: Callable[[], T]) -> "Future[T | _Raised]":
+    def _start[T](self, function: Callable[[], T]) -> Future[T | _Raised]:
         if self.problem:
             raise PluginFailed(self.problem, nothing_done=True)
         if self._overdue():
@@ -128,7 +126,7 @@ class Plugin:
         threading.Thread(target=run, name=f"plugin {self.name}", daemon=True).start()
         return future
 
-    def _result(self, future: "Future[T | _Raised]", seconds: float, expected: Expected) -> T:
+    def _result[T](self, future: Future[T | _Raised], seconds: float, expected: Expected) -> T:
         if not future.done():
             self._overdue = lambda: not future.done()
             raise self._failed(f"it did not return within {seconds:g} seconds")

@@ -23,7 +23,7 @@ class FileCopy:
     parent: Path = Path()
     is_saved: bool = False
     raw: bytes | None = field(default=None, repr=False)
-    members: tuple["FileCopy", ...] = ()
+    members: tuple[FileCopy, ...] = ()
     references: Hashable = field(default=None, repr=False)
 
     @property

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Any, TypeVar, get_args
+from typing import Any, get_args
 
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
@@ -33,7 +33,6 @@ _KEY = r"""(?:[\w-]+|"(?:[^"\\]|\\.)*"|'[^']*')"""
 _DOTTED_KEY = rf"{_KEY}(?:\s*\.\s*{_KEY})*"
 _STATEMENT = re.compile(rf"\s*(?:(?P<open>\[\[?)\s*(?P<table>{_DOTTED_KEY})\s*]]?\s*(#|$)|(?P<key>{_DOTTED_KEY})\s*=)")
 
-Model = TypeVar("Model", bound=BaseModel)
 Location = Sequence[int | str]
 
 
@@ -49,7 +48,7 @@ def read_toml(path: Path) -> dict[str, Any]:
     return TomlFile.read(path).content
 
 
-def load_toml(path: Path, model: type[Model], error: Callable[[str], Exception] = TomlError) -> Model:
+def load_toml[Model: BaseModel](path: Path, model: type[Model], error: Callable[[str], Exception] = TomlError) -> Model:
     """Return the content of a TOML file as a validated model. Raises `error` if the file is invalid."""
     return TomlFile.read(path, error).validate_as(model)
 
@@ -106,7 +105,7 @@ class TomlFile:
     @classmethod
     def read(
         cls, path: FileSource, error: Callable[[str], Exception] = TomlError, *, setting: str = "", docs: str = ""
-    ) -> "TomlFile":
+    ) -> TomlFile:
         """Read and parse a TOML file. Raises `error` if the file is missing, is too large or is not valid TOML.
 
         Args:
@@ -118,7 +117,7 @@ class TomlFile:
         except TomlError as failure:
             raise error(f"{path} is not TOML: {failure}") from None
 
-    def validate_as(self, model: type[Model], context: object = None) -> Model:
+    def validate_as[Model: BaseModel](self, model: type[Model], context: object = None) -> Model:
         """Return the content as a validated model.
 
         Raises `error` with the line number and key of the first invalid value.

@@ -50,7 +50,7 @@ class FollowedFix(Value):
     repositories: tuple[str, ...] = ()
     change_url: str = ""
 
-    def with_state(self, *, is_done: bool, has_issue: bool) -> "FollowedFix":
+    def with_state(self, *, is_done: bool, has_issue: bool) -> FollowedFix:
         """Return the fix with its state, and without evidence that a person has overruled."""
         state: CodeState = "live_only"
         if is_done:

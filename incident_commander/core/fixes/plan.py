@@ -65,7 +65,7 @@ class FileVersions(Value):
     undone: tuple[str, ...] = ()
     is_undo: bool = False
 
-    def reverse(self) -> "FileVersions":
+    def reverse(self) -> FileVersions:
         """Return the versions with which a restore is undone."""
         versions = {"version": self.current, "current": self.version}
         permissions = {"permissions": self.current_permissions, "current_permissions": self.permissions}
@@ -90,7 +90,7 @@ class StepSubject(Value):
     companions: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
     is_undo: bool = False
 
-    def reverse(self) -> "StepSubject":
+    def reverse(self) -> StepSubject:
         """Return the subject of the step that undoes this one."""
         return self.updated({"present": self.wanted, "wanted": self.present, "is_undo": not self.is_undo})
 
@@ -114,7 +114,7 @@ class FirewallEdit(Value):
     chain_part: Literal["", "order", "policy"] = Field(default="", exclude_if=lambda part: not part)
     is_undo: bool = False
 
-    def reverse(self) -> "FirewallEdit":
+    def reverse(self) -> FirewallEdit:
         """Return the edit that undoes this one."""
         return self.updated({"is_undo": not self.is_undo})
 
@@ -131,7 +131,7 @@ class LimitEdit(Value):
     needs_restart: bool = False
     is_undo: bool = False
 
-    def reverse(self) -> "LimitEdit":
+    def reverse(self) -> LimitEdit:
         """Return the edit that undoes this one."""
         return self.updated({"present": self.wanted, "wanted": self.present, "is_undo": not self.is_undo})
 
@@ -158,11 +158,11 @@ class HostStep(Value):
         """Whether the step reverses an earlier one. The undo of a runbook is an ordinary runbook."""
         return any(part.is_undo for part in (self.subject, self.firewall, self.limit, self.file) if part)
 
-    def is_joined_with(self, other: "HostStep") -> bool:
+    def is_joined_with(self, other: HostStep) -> bool:
         """Return whether two steps restore files of the same service on the same host, which is done in one request."""
         return bool(self.file and other.file) and (self.host, self.unit) == (other.host, other.unit)
 
-    def reverse(self) -> "HostStep":
+    def reverse(self) -> HostStep:
         """Return the step that undoes this one."""
         parts = {"subject": self.subject, "firewall": self.firewall, "limit": self.limit, "file": self.file}
         return self.updated({name: part.reverse() for name, part in parts.items() if part})
@@ -438,7 +438,7 @@ class Plan(Value):
     rationale: str
     cure: DefectFix | None = Field(default=None, exclude_if=lambda cure: cure is None)
     warnings: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
-    steps: tuple["Plan", ...] = Field(default=(), max_length=MAX_STEPS, exclude_if=lambda steps: not steps)
+    steps: tuple[Plan, ...] = Field(default=(), max_length=MAX_STEPS, exclude_if=lambda steps: not steps)
 
     @model_validator(mode="after")
     def _begins_with_action(self) -> Self:
@@ -447,13 +447,13 @@ class Plan(Value):
             raise ValueError("each step needs exactly one action, and the first one must be the plan's own")
         return self
 
-    def with_release(self, release: EarlierRelease, warnings: tuple[str, ...] = ()) -> "Plan":
+    def with_release(self, release: EarlierRelease, warnings: tuple[str, ...] = ()) -> Plan:
         """Return a plan of one step with the release that it restores. The warnings about that release come first."""
         action = self.action and self.action.updated({"earlier_release": release})
         return self.updated({"action": action, "warnings": tuple(dict.fromkeys((*warnings, *self.warnings)))})
 
     @property
-    def all_steps(self) -> tuple["Plan", ...]:
+    def all_steps(self) -> tuple[Plan, ...]:
         """The plan of each step. A plan with at most one action is its own only step."""
         return self.steps or (self,)
 

@@ -66,7 +66,7 @@ class HostState(Value):
     def allows_inspection(self) -> bool:
         return self.report is not None and self.report.allows_inspection
 
-    def without_diffs(self) -> "HostState":
+    def without_diffs(self) -> HostState:
         """Return the host as a person who is not signed in may see it, which also rules out inspecting it."""
         if self.report is None:
             return self

@@ -36,11 +36,11 @@ class Range(Value):
         return cls(low=Decimal(f"{low:.{places}f}"), high=Decimal(f"{high:.{places}f}"))
 
     @classmethod
-    def total(cls, ranges: Iterable["Range"]) -> Self:
+    def total(cls, ranges: Iterable[Range]) -> Self:
         parts = tuple(ranges)
         return cls(low=sum((r.low for r in parts), Decimal(0)), high=sum((r.high for r in parts), Decimal(0)))
 
-    def times(self, other: "Range", places: int = 2) -> "Range":
+    def times(self, other: Range, places: int = 2) -> Range:
         """Return the product of two ranges, rounded to `places` decimal places."""
         return Range.of(self.low * other.low, self.high * other.high, places)
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, fields
 from datetime import datetime
 from fnmatch import fnmatchcase
 from functools import cached_property, lru_cache
-from typing import TypeVar, cast
+from typing import cast
 
 from ..base import ServiceName, Value
 from .custom import Custom
@@ -16,8 +16,6 @@ from .network import Ingress
 from .parts import Object, ObjectReference
 from .pods import Pod
 from .workloads import Autoscaler, Job, Workload
-
-T = TypeVar("T", bound=Object)
 
 PLATFORM = ServiceName("kubernetes-events")
 """The service name for objects that belong to no workload. The analysis treats it as Kubernetes itself."""
@@ -57,7 +55,7 @@ class ClusterState:
     source: str = ""
     change_limits: ChangeLimits = field(default_factory=ChangeLimits)
 
-    def of(self, kind: type[T]) -> list[T]:
+    def of[T: Object](self, kind: type[T]) -> list[T]:
         """Return the objects of the given type, including its subtypes."""
         lists = (found for name, found in self.objects.items() if issubclass(_type_of(name), kind))
         return cast(list[T], [each for found in lists for each in found])
@@ -98,7 +96,7 @@ class ClusterState:
             name = name.rpartition("-")[0]
         return self._services.get((about.namespace, name), PLATFORM)
 
-    def __reduce__(self) -> tuple[Callable[[bytes], "ClusterState"], tuple[bytes]]:
+    def __reduce__(self) -> tuple[Callable[[bytes], ClusterState], tuple[bytes]]:
         # Every agent gets the same state in a worker process, and a large one takes a second to pickle or unpickle.
         return _unpickle_state, (self._pickled,)
 

@@ -1,7 +1,6 @@
 """Removes a model's input and its own words from an event. Its conclusion stays, as a service and a fault."""
 
 from collections.abc import Sequence
-from typing import TypeVar
 
 from ..base import JsonObject
 from ..event import Event
@@ -17,8 +16,6 @@ from .investigation import (
     ModelInvestigation,
     ServiceJudgement,
 )
-
-Statement = TypeVar("Statement", ServiceJudgement, Conclusion)
 
 MODEL_TEXT_HIDDEN = "The model's output is hidden, because it can quote the logs and files of any service."
 STEP_TITLES = {
@@ -73,7 +70,7 @@ def _conceal_investigation(whole: ModelInvestigation) -> ModelInvestigation:
     )
 
 
-def _conceal_statement(statement: Statement) -> Statement:
+def _conceal_statement[Statement: (ServiceJudgement, Conclusion)](statement: Statement) -> Statement:
     citations = _keep_own_citations(statement.citations)
     return statement.updated({"explanation": MODEL_TEXT_HIDDEN, "citations": citations, "check_next": ""})
 

@@ -80,7 +80,7 @@ class Exchange(Value):
     note: str = ""
     is_running: bool = False
 
-    def with_reply(self, reply: ModelReply, *, is_running: bool = False) -> "Exchange":
+    def with_reply(self, reply: ModelReply, *, is_running: bool = False) -> Exchange:
         """Return a copy of this exchange that includes the model's reply."""
         notes = list(reply.notes)
         if reply.dropped == 1:

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Generic, Literal, TypeVar
+from typing import Literal
 
 from pydantic import Field
 
@@ -12,8 +12,6 @@ from ..diagnosis.findings import FaultKind
 from ..privacy.redaction import TextWithoutSecrets
 from ..provenance import Provenance
 from .usage import ReasoningTask, Usage
-
-T_co = TypeVar("T_co", covariant=True)
 
 PatternCategory = Literal["Database", "Network", "Application", "Infrastructure", "Security"]
 LOCAL_CATEGORIES: Mapping[FaultKind, PatternCategory | None] = {
@@ -68,7 +66,7 @@ class Asked:
 
 
 @dataclass(frozen=True, slots=True)
-class MeteredAnswer(Generic[T_co]):
+class MeteredAnswer[T_co]:
     """An answer from an AI service, with the usage records of all calls made to obtain it, including failed calls.
 
     Attributes:
@@ -279,7 +277,7 @@ class AiAnswers(Value):
         """
         return next((u for u in reversed(self.usage) if u.task == task and agent in ("", u.agent)), None)
 
-    def with_(self, later: "AiAnswers") -> "AiAnswers":
+    def with_(self, later: AiAnswers) -> AiAnswers:
         """Merge these answers with those of a later stage. The later answers take precedence."""
         said = {name: value for name, value in later if value not in (None, (), "")}
         both = {"guarded": (*self.guarded, *later.guarded), "usage": (*self.usage, *later.usage)}

@@ -12,7 +12,6 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial, reduce
-from typing import TypeVar
 
 from cachetools import LRUCache
 from pydantic import BaseModel, JsonValue
@@ -28,9 +27,6 @@ from ..marks import TextMark, select_marks
 from .log_access import LogAccess, get_current_log_access, may_read_logs_of
 from .masking import walk_texts
 from .quotations import HIDDEN, Quotation, find_quotations, hide_quotations
-
-M = TypeVar("M", bound=BaseModel)
-R = TypeVar("R", bound=Risk)
 
 _WRITTEN_BY_OTHERS = (
     "alert", "incident.declared", "incident.noted", "incident.edited", "hint.", "responder.", "report.edited",
@@ -94,7 +90,7 @@ def conceal_events(
     return tuple(shown)
 
 
-def conceal_quotations(value: M) -> M:
+def conceal_quotations[M: BaseModel](value: M) -> M:
     """Return a value about real systems, such as a risk or a certificate, without the quotations that are hidden."""
     if get_current_log_access() is None:
         return value
@@ -118,7 +114,7 @@ def conceal_repeated_findings(texts: Iterable[str], diagnoses: Sequence[Event]) 
     return [_hide_findings(text, findings, is_readable) for text in texts]
 
 
-def conceal_risk(risk: R) -> R:
+def conceal_risk[R: Risk](risk: R) -> R:
     """Return a risk as the current reader may see it. Only a defect can quote a log."""
     return conceal_quotations(risk) if risk.defect else risk
 

@@ -8,15 +8,13 @@ import asyncio
 import contextlib
 import logging
 import socket
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from psycopg import AsyncConnection, Connection, OperationalError
 from psycopg.abc import PQGen
 from psycopg.pq import TransactionStatus
 
 from .url import ANSWER_SECONDS
-
-T = TypeVar("T")
 
 PING_SECONDS = 8.0
 """How long the pool waits when it tests a connection before using it."""
@@ -36,7 +34,7 @@ class LimitedConnection(AsyncConnection):
         connection._answer_seconds = answer_seconds
         return connection
 
-    async def wait(self, gen: PQGen[T], *args: Any, **options: Any) -> T:  # noqa: ANN401 - the driver's
+    async def wait[T](self, gen: PQGen[T], *args: Any, **options: Any) -> T:  # noqa: ANN401 - the driver's
         """Wait for the server. The driver does all its waiting in this method."""
         seconds = PING_SECONDS if self.autocommit else self._answer_seconds  # only the pool's test uses autocommit
         timer = asyncio.get_running_loop().call_later(seconds, self._disconnect, seconds)
@@ -55,7 +53,7 @@ def limit_blocking_connection(connection: Connection, _record: object) -> None:
     """Make a new connection of the workflow engine fail like a lost one if a statement gets no answer in time."""
     unlimited = connection.wait
 
-    def wait(gen: PQGen[T], **options: Any) -> T:  # noqa: ANN401 - the driver's
+    def wait[T](gen: PQGen[T], **options: Any) -> T:  # noqa: ANN401 - the driver's
         try:
             # The driver passes its own timeout, or None, while it waits for notifications.
             return unlimited(gen, **{"timeout": ANSWER_SECONDS, **options})

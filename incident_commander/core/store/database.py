@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from datetime import datetime
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from cryptography.fernet import Fernet
 from sqlalchemy import func, select
@@ -71,8 +71,6 @@ from .url import SLOW_ANSWER_SECONDS, find_sqlite_file
 from .values import Values
 from .write_lock import WriteLock
 
-T = TypeVar("T")
-
 _READINESS = ValueKey("readiness", dict[str, str])
 
 MAX_SQLITE_READERS = 12
@@ -133,7 +131,7 @@ class Unit:
     def remasking(self) -> Remasking:
         return Remasking(self._session, self.incidents, self.alerts)
 
-    async def resumed(self) -> "Unit":
+    async def resumed(self) -> Unit:
         """Return the unit for this session's next transaction: this one, unless another process has appended events."""
         ledger, self.ledger = self.ledger, Ledger(self._session, self._key, self._touched.add, self._now)
         appended, self._appended_by_others = self._appended_by_others, 0
@@ -146,7 +144,7 @@ class Unit:
         self.alerts = Alerts(self._session, self._touched.add, self.flush, self.masked_values)
         return self
 
-    def outlasts(self, later: "Unit") -> bool:
+    def outlasts(self, later: Unit) -> bool:
         """Take note of a later commit, and return whether what this unit has read about the grouping is still valid."""
         self.incidents.forget(later.touched)
         self._appended_by_others += len(later.ledger.written)
@@ -341,7 +339,7 @@ class Database:
         """
         return self._opened()[1].seal(message)
 
-    async def try_write(self, name: ValueKey[T] | None = None, value: T | None = None) -> None:
+    async def try_write[T](self, name: ValueKey[T] | None = None, value: T | None = None) -> None:
         """Commit a named value without notifying listeners. It raises the same errors as appending an event."""
         engines, key = self._opened()
         written: ValueKey[Any] = name or _READINESS

@@ -1,15 +1,12 @@
 """Stores named values that are encrypted with the installation's key."""
 
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 from cryptography.fernet import InvalidToken
 from pydantic import BaseModel, TypeAdapter
 
 from .database import Database, Unit
 from .keys import AnyText, ValueKey
-
-T = TypeVar("T")
 
 
 class Unreadable(ValueError):
@@ -22,7 +19,7 @@ class Ciphertext(BaseModel):
     encrypted: AnyText = ""
 
 
-class EncryptedKey(Generic[T]):
+class EncryptedKey[T]:
     """The key of a value that is encrypted as JSON. `stored` is the key of its ciphertext."""
 
     def __init__(self, name: str, kind: type[T]) -> None:
@@ -36,12 +33,12 @@ class EncryptedValues:
     def __init__(self, database: Database, unit: Unit) -> None:
         self._cipher, self._values = database.cipher, unit.values
 
-    async def get(self, key: EncryptedKey[T]) -> T | None:
+    async def get[T](self, key: EncryptedKey[T]) -> T | None:
         """Return the value of a key, or None if there is none. Raises Unreadable."""
         stored = await self._values.get(key.stored)
         return None if stored is None else self.decrypt(stored.encrypted, key.content.validate_json)
 
-    async def put(self, key: EncryptedKey[T], value: T | None) -> None:
+    async def put[T](self, key: EncryptedKey[T], value: T | None) -> None:
         """Replace the value of a key, or remove it if `value` is None."""
         if value is None:
             await self._values.delete(key.stored)
@@ -51,9 +48,9 @@ class EncryptedValues:
     def encrypt(self, document: bytes) -> str:
         return self._cipher.encrypt(document).decode("ascii")
 
-    def decrypt(self, encrypted: str, parse: Callable[[bytes], T]) -> T:
+    def decrypt[T](self, encrypted: str, parse: Callable[[bytes], T]) -> T:
         """Decrypt and parse a document. Raises Unreadable."""
         try:
             return parse(self._cipher.decrypt(encrypted))
-        except (InvalidToken, ValueError):  # the error of a parser can quote the secret
+        except InvalidToken, ValueError:  # the error of a parser can quote the secret
             raise Unreadable("a stored value cannot be decrypted") from None

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
 from functools import cache
-from typing import Annotated, Any, Generic, Protocol, TypeVar
+from typing import Annotated, Any, Protocol, TypeVar
 
 from pydantic import (
     AfterValidator,
@@ -23,7 +23,6 @@ from ..base import JsonObject
 from ..privacy.masking import mask_json
 
 T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
 
 _get_adapter: Callable[[Any], TypeAdapter[Any]] = cache(TypeAdapter)
 _COMPRESSED_START = '{"bzip2":'
@@ -43,7 +42,7 @@ class _Compressed(BaseModel):
 
 
 @dataclass(frozen=True)
-class _Declaration(Generic[T]):
+class _Declaration[T]:
     """The name and the type of a stored JSON object.
 
     Attributes:
@@ -86,7 +85,7 @@ class _Declaration(Generic[T]):
         return document.decode()
 
 
-class ValueKey(_Declaration[T]):
+class ValueKey[T](_Declaration[T]):
     """The key of one value, such as `ValueKey("kill-switch", KillSwitch)`."""
 
     def read(self, document: str) -> T | None:
@@ -94,7 +93,7 @@ class ValueKey(_Declaration[T]):
         return None if self.empty_is_missing and document == "{}" else self.parse(document)
 
 
-class ReadableKey(Protocol[T_co]):
+class ReadableKey[T_co](Protocol):
     """A `ValueKey` that is only read. It is covariant, so that the result can be used in any expression."""
 
     @property
@@ -103,7 +102,7 @@ class ReadableKey(Protocol[T_co]):
     def read(self, document: str) -> T_co | None: ...
 
 
-class KeyFamily(_Declaration[T]):
+class KeyFamily[T](_Declaration[T]):
     """The keys of many values of one type. `name` has a `{}` for each part that varies, as in `round/{}/{}`.
 
     A value is archived with an incident if the incident's ID follows a slash in its name.

@@ -11,7 +11,7 @@ from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequen
 from datetime import datetime
 from functools import lru_cache
 from operator import attrgetter
-from typing import TypeVar, get_args
+from typing import get_args
 
 from cachetools import LRUCache, cached
 from pydantic import ValidationError
@@ -69,8 +69,6 @@ from .repository import is_for_limited_reader
 from .search.writing import add_notes
 from .sqlite import SCANS
 from .tables import EventRow, IncidentRow, ValueRow
-
-AnyEvent = TypeVar("AnyEvent", bound=NewEvent)
 
 _TABLE = EventRow.metadata.tables["ledger_events"]
 _FIELDS = tuple(Event.model_fields)
@@ -380,7 +378,7 @@ class Ledger:
         """Return whether this installation signed exactly this order."""
         return self._key.has_signed(order.signed, order.signature)
 
-    async def continues(self, earlier: "Ledger", appended: int) -> bool:
+    async def continues(self, earlier: Ledger, appended: int) -> bool:
         """Return whether the ledger is known to have grown by exactly `appended` events since an earlier
         transaction.
         """
@@ -500,7 +498,7 @@ class Ledger:
 
     async def _read(
         self,
-        query: "Select[tuple[object, ...]]",
+        query: Select[tuple[object, ...]],
         parameters: Mapping[str, object] | None = None,
         *,
         in_plans: bool = False,
@@ -547,7 +545,7 @@ def _valid(rows: Sequence[Sequence[object]], masking_key: LedgerKey | None) -> t
 
 
 @lru_cache(maxsize=64)
-def _newest(kinds: tuple[EventKind, ...], limit: int) -> "Select[tuple[object, ...]]":
+def _newest(kinds: tuple[EventKind, ...], limit: int) -> Select[tuple[object, ...]]:
     """Build the query for an incident's newest events of the given kinds.
 
     Each kind is read from the end of its index.
@@ -557,7 +555,7 @@ def _newest(kinds: tuple[EventKind, ...], limit: int) -> "Select[tuple[object, .
     return select(*_COLUMNS).where(_TABLE.c.sequence.in_(union_all(*each))).order_by(newest).limit(limit)
 
 
-def _sequences_before(kinds: tuple[EventKind, ...]) -> "Select[int]":
+def _sequences_before(kinds: tuple[EventKind, ...]) -> Select[int]:
     """Build the query for the next batch of `iterate_newest_first`. Each kind is read from its own index range."""
     earlier = select(_TABLE.c.sequence).where(_TABLE.c.sequence < bindparam("before"))
     newest = earlier.order_by(_TABLE.c.sequence.desc()).limit(_EVENTS_AT_ONCE)
@@ -568,7 +566,7 @@ def _sequences_before(kinds: tuple[EventKind, ...]) -> "Select[int]":
 @lru_cache(maxsize=64)
 def _newest_by_kind(
     kinds: tuple[EventKind, ...], within: tuple[str, ...] | None
-) -> "CompoundSelect[EventKind, int, IncidentId]":
+) -> CompoundSelect[EventKind, int, IncidentId]:
     query = select(_TABLE.c.kind, _TABLE.c.sequence, _TABLE.c.incident_id).where(_TABLE.c.sequence > bindparam("after"))
     query = query.where(~_TABLE.c.incident_id.startswith(FIX_PREFIX))
     if within is not None:
@@ -592,7 +590,7 @@ def _event(masking_key: LedgerKey | None, *values: object) -> Event:
     return _mask(event, masking_key) if masking_key else event
 
 
-def _mask(event: AnyEvent, key: LedgerKey) -> AnyEvent:
+def _mask[AnyEvent: NewEvent](event: AnyEvent, key: LedgerKey) -> AnyEvent:
     """Mask an event. Only those that were stored by or for an earlier version were not masked before their hashing."""
     return event.updated({"payload": mask_payload(event.kind, event.payload, key.identify)[0]})
 

@@ -39,7 +39,7 @@ class LedgerKey:
         LedgerKey.__init__(self, Ed25519PrivateKey.from_private_bytes(raw))
 
     @classmethod
-    def load(cls, path: Path) -> "LedgerKey":
+    def load(cls, path: Path) -> LedgerKey:
         """Read the key.
 
         Raises:
@@ -59,7 +59,7 @@ class LedgerKey:
         return cls(Ed25519PrivateKey.from_private_bytes(raw))
 
     @classmethod
-    def load_or_create(cls, path: Path) -> "LedgerKey":
+    def load_or_create(cls, path: Path) -> LedgerKey:
         """Read the key, or create it. Processes that start at the same time get the same key."""
         write_file_once(path, Ed25519PrivateKey.generate().private_bytes_raw())
         return cls.load(path)
@@ -97,7 +97,7 @@ class LedgerKey:
         try:
             raw = b64decode(signature, validate=True)
             self._public.verify(raw, message)
-        except (InvalidSignature, Base64Error, ValueError):
+        except InvalidSignature, Base64Error, ValueError:
             return False
         # Base64 has unused bits at its end; a signature that differs only there was edited as well.
         return b64encode(raw).decode("ascii") == signature

@@ -106,7 +106,7 @@ class MaskedValues:
     def _decrypt(self, name: str, document: str) -> dict[str, str]:
         try:
             return _ORIGINALS.validate_json(self._key.cipher.decrypt(_Stored.model_validate_json(document).encrypted))
-        except (InvalidToken, ValueError):  # The alert must still page, by the routes that match its masked text.
+        except InvalidToken, ValueError:  # The alert must still page, by the routes that match its masked text.
             _log.error("name=<%s> | the masked values of an alert cannot be decrypted", name)
             return {}
 

@@ -1,14 +1,10 @@
 """The base class for repositories, each of which reads and writes a group of tables within one transaction."""
 
-from typing import TypeVar
-
 from pydantic import BaseModel
 from sqlalchemy import Select
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ..privacy.log_access import get_current_log_access
-
-T = TypeVar("T", bound=BaseModel)
 
 READ_ONLY = "incident_commander.read_only"
 """The key in a session's `info` that marks a snapshot for reading."""
@@ -25,6 +21,6 @@ class Repository:
     def __init__(self, session: AsyncSession) -> None:
         self._session = session
 
-    async def _documents(self, kind: type[T], query: Select[str]) -> tuple[T, ...]:
+    async def _documents[T: BaseModel](self, kind: type[T], query: Select[str]) -> tuple[T, ...]:
         """Run a query that selects JSON documents, and parse each as `kind`."""
         return tuple(kind.model_validate_json(document) for document in await self._session.scalars(query))

@@ -1,6 +1,6 @@
 """Stores small named JSON objects that belong to no other table."""
 
-from typing import TypeVar, cast
+from typing import cast
 
 from sqlalchemy import ColumnElement, collate
 from sqlmodel import col, select
@@ -11,8 +11,6 @@ from .repository import Repository
 from .tables import ValueRow
 from .upkeep.derived import NAME_PARTS
 
-T = TypeVar("T")
-K = TypeVar("K")
 _LAST_CHARACTER = "\U0010ffff"
 
 
@@ -23,7 +21,7 @@ class Values(Repository):
     annotations leave that out, so that the type checker requires a declared key in this package.
     """
 
-    async def get(self, name: ReadableKey[T]) -> T | None:
+    async def get[T](self, name: ReadableKey[T]) -> T | None:
         """Return the value of a key, or None if there is none. Raises ValidationError if it is damaged."""
         document = await self.document(name)
         return None if document is None else _as_key(name).read(document)
@@ -65,20 +63,20 @@ class Values(Repository):
         """Return the column of names in the order in which an index has those with the same prefix side by side."""
         return collate(col(ValueRow.name), "BINARY" if self._session.get_bind().dialect.name == "sqlite" else "C")
 
-    async def put(self, name: ValueKey[T], value: T) -> None:
+    async def put[T](self, name: ValueKey[T], value: T) -> None:
         """Store the value of a key, replacing any existing one."""
         await self.put_document(name, _as_key(name).dump(value))
 
-    async def put_document(self, name: ValueKey[T], document: str) -> None:
+    async def put_document[T](self, name: ValueKey[T], document: str) -> None:
         """Store the result of a key's `dump` method, which can be slow enough to call before the transaction."""
         await self._session.merge(ValueRow(name=_as_key(name).name, document=document))
         await self._session.flush()
 
-    async def delete(self, name: ValueKey[T]) -> None:
+    async def delete[T](self, name: ValueKey[T]) -> None:
         """Remove the value of a key, if there is one."""
         if row := await self._session.get(ValueRow, _as_key(name).name):
             await self._session.delete(row)
 
 
-def _as_key(name: K) -> K:
+def _as_key[K](name: K) -> K:
     return cast(K, ValueKey(name, JsonObject)) if isinstance(name, str) else name

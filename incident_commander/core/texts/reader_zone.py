@@ -93,7 +93,7 @@ def parse_typed_time(written: str, zone: tzinfo) -> datetime | None:
     try:
         typed = datetime.fromisoformat(written).replace(tzinfo=None)
         moment = typed.replace(tzinfo=zone).astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise ValueError(f"{written[:40]!r} is not a date with a time") from None
     if moment.astimezone(zone).replace(tzinfo=None) != typed:
         raise ValueError(f"{typed:%H:%M} does not exist on that day in {zone}, because the clocks go forward.")

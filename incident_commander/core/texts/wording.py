@@ -256,7 +256,7 @@ def describe_action(action: Action | None) -> str:
         return "Take no action and notify a person"
     try:
         return find_action_class(action.name, action.hosts).describe(action)
-    except (ImportError, LookupError):  # A page must go out even if the class is missing.
+    except ImportError, LookupError:  # A page must go out even if the class is missing.
         _log.exception("action=<%s> | the class of an action cannot be loaded", action.name)
         return f"Run the action {action.name} on {action.target}"
 

@@ -12,10 +12,7 @@ SLOW_POLL_SECONDS = 60.0
 
 
 async def wait_for_event(event: asyncio.Event, max_seconds: float | None) -> None:
-    """Return when an event is set, or after `max_seconds`. None means no limit.
-
-    Unlike `asyncio.wait_for` in Python 3.11, this never swallows a cancellation.
-    """
+    """Return when an event is set, or after `max_seconds`. None means no limit."""
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(max_seconds):
             await event.wait()

@@ -1,12 +1,11 @@
 """Walks a directed graph."""
 
 from collections.abc import Callable, Hashable, Iterable
-from typing import TypeVar
-
-Node = TypeVar("Node", bound=Hashable)
 
 
-def list_reachable(starts: Iterable[Node], list_neighbours: Callable[[Node], Iterable[Node]]) -> list[Node]:
+def list_reachable[Node: Hashable](
+    starts: Iterable[Node], list_neighbours: Callable[[Node], Iterable[Node]]
+) -> list[Node]:
     """Return the starts and every node that can be reached from them, once each and in the order of discovery."""
     reached = dict.fromkeys(starts)
     unvisited = list(reached)

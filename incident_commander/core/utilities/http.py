@@ -1,7 +1,7 @@
 """Sends HTTP requests to other systems, with limits on time and size, and with one error for all failures."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
+from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
 from typing import Any
 
@@ -56,17 +56,13 @@ def create_http_client(
     *,
     headers: Mapping[str, str] | None = None,
     auth: httpx.Auth | tuple[str, str] | None = None,
-    before_request: Callable[[httpx.Request], Awaitable[None]] | None = None,
 ) -> httpx.AsyncClient:
     """Return a client that verifies certificates and does not follow redirects.
 
     Args:
         timeout: The seconds for each phase of a request, such as connecting. `guard_http_call` limits the total.
     """
-    hooks = {"request": [before_request] if before_request else []}
-    return httpx.AsyncClient(
-        transport=RoutingTransport(), timeout=timeout, headers=headers, auth=auth, event_hooks=hooks
-    )
+    return httpx.AsyncClient(transport=RoutingTransport(), timeout=timeout, headers=headers, auth=auth)
 
 
 @asynccontextmanager

@@ -17,5 +17,5 @@ def parse_retry_delay(
         return float(min(float(text), maximum))
     try:
         return Retry(retry_after_max=maximum).parse_retry_after(text)
-    except (InvalidHeader, ValueError, OverflowError):
+    except InvalidHeader, ValueError, OverflowError:
         return None

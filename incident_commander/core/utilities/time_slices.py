@@ -3,16 +3,13 @@
 import asyncio
 import time
 from collections.abc import AsyncIterator, Iterable, Iterator
-from typing import TypeVar
-
-T = TypeVar("T")
 
 SLICE_SECONDS = 0.01
 PAUSE_SECONDS = 0.002
 """The pause after a slice. `sleep(0)` would allow only one turn of the event loop, and sending a page takes many."""
 
 
-async def iterate_in_time_slices(items: Iterable[T]) -> AsyncIterator[T]:
+async def iterate_in_time_slices[T](items: Iterable[T]) -> AsyncIterator[T]:
     """Yield the items, and let other tasks run whenever the caller has worked on them for the length of a slice."""
     ends_at = time.monotonic() + SLICE_SECONDS
     for item in items:
@@ -22,7 +19,7 @@ async def iterate_in_time_slices(items: Iterable[T]) -> AsyncIterator[T]:
             ends_at = time.monotonic() + SLICE_SECONDS
 
 
-def iterate_for_one_slice(items: Iterator[T]) -> Iterator[T]:
+def iterate_for_one_slice[T](items: Iterator[T]) -> Iterator[T]:
     """Yield the items that the caller can work on within one slice, and at least one. The others stay in `items`."""
     ends_at = time.monotonic() + SLICE_SECONDS
     for item in items:

@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 from collections.abc import AsyncGenerator, Callable, Iterator
 from dataclasses import dataclass
-from typing import ParamSpec, TypeVar
 
 from incident_commander.core.base import Value
 from incident_commander.core.fixes.ballot import Voter
@@ -21,9 +20,6 @@ MAX_CONCURRENT_VIEWERS = 12
 """The maximum number of viewers that are served at once. Each has at most one task in the worker's queue."""
 PATIENCE_SECONDS = 120.0
 """The time limit for one task, including its time in the queue. Tasks usually finish much sooner."""
-
-P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class TooManyAsked(Exception):
@@ -79,7 +75,7 @@ class Counterfactuals:
         with self._slot():
             return await self._run(answer, subject_of(recording), question)
 
-    async def search(self, recording: Recording) -> AsyncGenerator[TriedWhatIf, None]:
+    async def search(self, recording: Recording) -> AsyncGenerator[TriedWhatIf]:
         """Repeat a recorded vote once for each input that can be removed, and once for each fault of each voter.
 
         Raises:
@@ -107,7 +103,7 @@ class Counterfactuals:
         finally:
             self._asking -= 1
 
-    async def _run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    async def _run[**P, T](self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         try:
             async with asyncio.timeout(self._patience_seconds):
                 return (await self._workers.run(function, *args, **kwargs)).value

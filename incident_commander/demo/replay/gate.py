@@ -79,11 +79,11 @@ class SimulatedGate:
             approval = bind_answer_to_plan(answer, plan, answer.answered_at, self._catalogue)
             try:
                 await gate.execute(plan, certificate, case.incident, site, plan.digest, approval=approval)
-            except (GateRefused, OutOfBounds):
+            except GateRefused, OutOfBounds:
                 continue
         return tuple(site.executor.took)
 
-    def _site(self, now: datetime) -> "_Site":
+    def _site(self, now: datetime) -> _Site:
         return _Site(PastClock(now, "simulated"), self._topology, self._policy, _RecordingExecutor(now, []))
 
 
@@ -124,7 +124,7 @@ class _Register:
     certificate: Certificate | None = None
 
     @asynccontextmanager
-    async def reading(self) -> AsyncIterator["_Register"]:
+    async def reading(self) -> AsyncIterator[_Register]:
         yield self
 
     writing = reading

@@ -138,7 +138,7 @@ class Recording(Value):
         recovered_at = self.courses.ours.well_at if self.answer.onset else None
         return compute_incident_times(record).updated({"recovered_at": recovered_at})
 
-    def add_digest(self) -> "Recording":
+    def add_digest(self) -> Recording:
         """Return a copy of the recording with its digest filled in."""
         return self.model_copy(update={"digest": self._digest()})
 

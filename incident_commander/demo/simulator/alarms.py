@@ -96,7 +96,7 @@ class Alarms:
         self._columns = np.array([COLUMN[a.rule.metric] for a in self.alarms])
         self._limits = np.array([a.rule.above for a in self.alarms])
 
-    def fork(self) -> "Alarms":
+    def fork(self) -> Alarms:
         """Return an independent copy."""
         twin = copy(self)
         twin.alarms = [replace(a) for a in self.alarms]

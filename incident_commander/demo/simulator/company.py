@@ -339,7 +339,7 @@ class DemoCompany:
             {run: simulation.archive for run, simulation in self._running.items() if simulation.dial.pace is not None}
         )
 
-    def _derive(self, scenario: str, seed: int) -> "asyncio.Future[Hindsight]":
+    def _derive(self, scenario: str, seed: int) -> asyncio.Future[Hindsight]:
         """Return a future for a seed's right answer and baselines.
 
         The computation begins when a run starts, so that the result is ready when the run ends.

@@ -7,7 +7,6 @@ no window extends past the current simulated time, and the archive contains only
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import TypeVar
 
 from incident_commander.core.diagnosis.findings import Impact
 from incident_commander.core.fixes.plan import ApprovalAnswer, Plan
@@ -24,8 +23,6 @@ from .hindsight.answers import compute_cost_per_minute
 from .signals.logs import generate_log_lines
 from .signals.traces import generate_spans
 from .simulation_requests import SimulationQueue
-
-T = TypeVar("T")
 
 OPERATOR = "a simulated operator"
 _SCRAPES_AT_ONCE = 8
@@ -143,7 +140,7 @@ class DemoOperator:
         )
 
 
-async def _collect_chunks(chunks: Iterable[list[T]]) -> tuple[T, ...]:
+async def _collect_chunks[T](chunks: Iterable[list[T]]) -> tuple[T, ...]:
     """Collect all chunks into one tuple, and let other tasks run between chunks."""
     found: list[T] = []
     for number, chunk in enumerate(chunks):

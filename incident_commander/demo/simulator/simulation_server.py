@@ -4,7 +4,6 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 from datetime import datetime, timedelta
-from typing import TypeVar
 
 from incident_commander.core.base import JsonObject
 from incident_commander.core.demo import DemoRun, JournalEntry
@@ -22,7 +21,6 @@ from .simulation_requests import Advance, Execute, SimulationQueue
 from .state import TICK_SECONDS
 from .world import World
 
-T = TypeVar("T")
 Post = Callable[[JsonObject], Awaitable[None]]
 
 STRETCH_TICKS = 40
@@ -63,7 +61,7 @@ async def serve_simulation(
             await _answer(message.done, keeper.received(message.idempotency_key))
 
 
-async def _answer(done: "asyncio.Future[T]", work: Awaitable[T]) -> None:
+async def _answer[T](done: asyncio.Future[T], work: Awaitable[T]) -> None:
     try:
         result = await work
     except asyncio.CancelledError:

@@ -68,7 +68,7 @@ class Influence:
     pentest: list[float]
 
     @classmethod
-    def calm(cls, services: int) -> "Influence":
+    def calm(cls, services: int) -> Influence:
         """Return the influences of an ordinary day, which consist only of normal customer demand."""
         zeros, ones = [0.0] * services, [1.0] * services
         return cls(
@@ -171,7 +171,7 @@ class SimulationState:
     hostile: float = 0.0
     converting: float = 0.0
 
-    def fork(self) -> "SimulationState":
+    def fork(self) -> SimulationState:
         """Return an independent copy."""
         return SimulationState(
             instances=self.instances[:], away=self.away[:], offered=self.offered[:],

@@ -135,7 +135,7 @@ class World:
         """The indexes of the forces (injected faults or load) that actions have ended permanently."""
         return frozenset(self._cleared)
 
-    def fork(self) -> "World":
+    def fork(self) -> World:
         """Return an independent copy of the simulation. The copy generates its own log lines and spans."""
         twin = World(self.company, self._episode, self.assumptions)
         twin.tick = self.tick

@@ -2,14 +2,13 @@
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from typing import TypeVar
 
 from .detected import DetectedDefect
 
-View = TypeVar("View")
 
-
-def run_checks(checks: Iterable[Callable[[View], Iterable[DetectedDefect]]], view: View) -> Iterator[DetectedDefect]:
+def run_checks[View](
+    checks: Iterable[Callable[[View], Iterable[DetectedDefect]]], view: View
+) -> Iterator[DetectedDefect]:
     """Yield the defects that the checks detect, in the order of the checks, each with the name of its check."""
     for check in checks:
         for defect in check(view):

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable
 from functools import cache, lru_cache
 from pathlib import Path
-from typing import Literal, Self, TypeVar, get_args
+from typing import Literal, Self, get_args
 
 from pydantic import model_validator
 
@@ -50,7 +50,6 @@ Condition = Literal[
 """What a metric of a managed service reports. `grammar.toml` describes each value."""
 Statistic = Literal["total", "lowest", "highest", "mean"]
 
-_Result = TypeVar("_Result", bound=str)
 
 _WORD_BOUNDARY = re.compile(
     r"""
@@ -115,7 +114,7 @@ def load_grammar() -> Grammar:
     return load_toml(Path(__file__).with_name("grammar.toml"), Grammar)
 
 
-def apply_first_matching_rule(rules: Iterable[tuple[_Result, str]], tags: frozenset[str]) -> _Result | None:
+def apply_first_matching_rule[Result: str](rules: Iterable[tuple[Result, str]], tags: frozenset[str]) -> Result | None:
     """Return the result of the first rule whose condition the tags satisfy, or None if there is none."""
     for result, condition in rules:
         required, forbidden = _parse_condition(condition)

@@ -214,7 +214,7 @@ def _risk(capacity: Capacity, now: datetime, forecast: Forecast, evidence: str) 
     times, values, _ = _rising(capacity, now)
     # The chart shows the peak of each part of the history, and the last sample.
     parts = np.array_split(np.arange(times.size - 1), _PLOTTED_POINTS - 1)
-    plotted = [*(part[np.argmax(values[part])] for part in parts if part.size), -1]
+    plotted = [*(int(part[np.argmax(values[part])]) for part in parts if part.size), -1]
     sign = 1.0 if capacity.direction == "above" else -1.0
     risk = Risk(
         id=capacity.id,

@@ -183,7 +183,7 @@ class _History:
     largest_rise: float
 
     @classmethod
-    def before(cls, window: GrowthWindow, times: FloatArray, values: FloatArray) -> "_History":
+    def before(cls, window: GrowthWindow, times: FloatArray, values: FloatArray) -> _History:
         count = window.times.size
         moving_times, moving_values = compute_moving_statistic(
             window.statistic, times[:-count], values[:-count], window.block_seconds

@@ -113,7 +113,7 @@ def rank_candidate_causes(evidence: GatheredEvidence, adjustments: Adjustments =
     ]
     unaided_scores = [row.score(default_weights) for row in evidence.rows]
     # The rows of the suspects come first, so `map` leaves out the "no cause" rows.
-    ranked = list(map(_Weighed, evidence.suspects, _posterior(scores), _posterior(unaided_scores)))
+    ranked = list(map(_Weighed, evidence.suspects, _posterior(scores), _posterior(unaided_scores), strict=False))
     ranked.sort(key=lambda each: (-each.probability, each.suspect.onset, each.suspect.service, each.suspect.fault))
 
     top = ranked[0].suspect if ranked else None

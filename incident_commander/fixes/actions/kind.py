@@ -98,7 +98,7 @@ class ActionKind(ActionClass):
         """Return whether the action only ends a cause, and another cure of the same defect repairs the damage."""
         return False
 
-    def explain_unsuitable(self, target: ServiceName, filler: "Filler | None", telemetry: Observations) -> str:
+    def explain_unsuitable(self, target: ServiceName, filler: Filler | None, telemetry: Observations) -> str:
         """Explain why the action cannot help a target, whose disk `filler` may fill. It is empty if it can help."""
         machines = {machine.name for machine in telemetry.topology.machines}
         is_machine = target in machines.union(host.component for host in telemetry.hosts)
@@ -167,7 +167,7 @@ class ActionKind(ActionClass):
         """Return the reference of the deployment that the action undoes, or None if it undoes none."""
         return None
 
-    def suits_filler(self, filler: "Filler | None") -> bool:
+    def suits_filler(self, filler: Filler | None) -> bool:
         """Return whether the action is appropriate for the kind of data that is filling a volume."""
         return True
 
@@ -175,11 +175,11 @@ class ActionKind(ActionClass):
         """Rate how the action protects customer data, given how surely each service's credentials are misused."""
         return None
 
-    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating | None:
+    def predict_direct_benefit(self, action: Action, outlook: Outlook) -> Rating | None:
         """Return the action's benefit if it targets a fault other than an exhausted resource, or else None."""
         return None
 
-    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+    def predict_utilisation(self, action: Action, load: ResourceLoad, outlook: Outlook) -> float:
         """Return the expected utilisation of a resource after the action."""
         return load.now
 

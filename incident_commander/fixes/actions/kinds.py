@@ -78,7 +78,7 @@ class RollbackKind(ActionKind):
     def get_undone_release(self, action: Action) -> str:
         return str(action.arguments.get("reference"))
 
-    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating | None:
+    def predict_direct_benefit(self, action: Action, outlook: Outlook) -> Rating | None:
         target, release = action.target, self.get_undone_release(action)
         if certainty := outlook.bad_releases.get(f"{target} {release}"):
             return Rating(certainty, f"A rollback replaces the new instances of {target}, which cause the problem.")
@@ -86,7 +86,7 @@ class RollbackKind(ActionKind):
             return Rating(outlook.stopped[target], f"A rollback undoes the change after which {target} stopped.")
         return None
 
-    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+    def predict_utilisation(self, action: Action, load: ResourceLoad, outlook: Outlook) -> float:
         undoes_cause = outlook.was_changed_just_before(action.target, self.get_undone_release(action))
         return load.usual if undoes_cause else load.now
 
@@ -107,10 +107,10 @@ class RestartKind(ActionKind):
     def describe_side_effect(self, action: Action, telemetry: Observations) -> str:
         return "Data that is held only in memory is lost." if is_data_store(action.target, telemetry) else ""
 
-    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating | None:
+    def predict_direct_benefit(self, action: Action, outlook: Outlook) -> Rating | None:
         return _rate_starting_again(action.target, outlook)
 
-    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+    def predict_utilisation(self, action: Action, load: ResourceLoad, outlook: Outlook) -> float:
         if load.fault not in ("overload", "connection_pool_exhaustion"):
             return load.usual
         needed_for_traffic = load.usual * outlook.traffic_growth.get(action.target, 1.0)
@@ -128,7 +128,7 @@ class ScaleOutKind(ActionKind):
         adds_capacity = _get_number(action, "factor", _DEFAULT_SCALING_FACTOR) > 1
         return adds_capacity and not is_data_store(action.target, telemetry)
 
-    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+    def predict_utilisation(self, action: Action, load: ResourceLoad, outlook: Outlook) -> float:
         if action.target in outlook.in_retry_storm:
             return load.now * _RETRY_STORM_LOAD_FACTOR
         return _divide_by_factor(load.now, action)
@@ -148,13 +148,13 @@ class FailoverKind(ActionKind):
         is_unknown = telemetry.topology.established().kind_of(target) == "unknown"
         return f"No standby of {target} is known." if is_unknown else ""
 
-    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating | None:
+    def predict_direct_benefit(self, action: Action, outlook: Outlook) -> Rating | None:
         target = action.target
         if target in outlook.stalled and target not in outlook.stopped:
             return Rating(outlook.stalled[target], f"The standby of {target} is not affected by the slowdown.")
         return _rate_starting_again(target, outlook)
 
-    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+    def predict_utilisation(self, action: Action, load: ResourceLoad, outlook: Outlook) -> float:
         return load.usual
 
 
@@ -165,7 +165,7 @@ class RaisePoolKind(ActionKind):
     adds_load = True
     changes_configuration = True
 
-    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+    def predict_utilisation(self, action: Action, load: ResourceLoad, outlook: Outlook) -> float:
         return _divide_by_factor(load.now, action)
 
 
@@ -173,7 +173,7 @@ class RateLimitKind(ActionKind):
     name = "rate_limit"
     changes_configuration = True
 
-    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+    def predict_utilisation(self, action: Action, load: ResourceLoad, outlook: Outlook) -> float:
         if action.target in outlook.in_retry_storm:
             return load.usual
         return load.now * _get_number(action, "admit", _DEFAULT_ADMITTED_SHARE)
@@ -188,7 +188,7 @@ class BlockSourcesKind(ActionKind):
     def stops_fault(self, fault: FaultKind | None) -> bool:
         return fault == "attack_traffic"
 
-    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating:
+    def predict_direct_benefit(self, action: Action, outlook: Outlook) -> Rating:
         protected = outlook.find_reachable_services(action.target)
         attacks = [(strength, service) for service, strength in outlook.attacked.items() if service in protected]
         if not attacks:
@@ -200,10 +200,10 @@ class BlockSourcesKind(ActionKind):
 class FreeStorageKind(ActionKind):
     name = "free_storage"
 
-    def suits_filler(self, filler: "Filler | None") -> bool:
+    def suits_filler(self, filler: Filler | None) -> bool:
         return filler == "temporary"
 
-    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+    def predict_utilisation(self, action: Action, load: ResourceLoad, outlook: Outlook) -> float:
         return load.usual
 
 
@@ -212,7 +212,7 @@ class GrowStorageKind(ActionKind):
     enlarges = "disk"
     changes_configuration = True
 
-    def explain_unsuitable(self, target: ServiceName, filler: "Filler | None", telemetry: Observations) -> str:
+    def explain_unsuitable(self, target: ServiceName, filler: Filler | None, telemetry: Observations) -> str:
         reason = f"Logs or temporary files are filling the disk of {target}, and they would fill a larger one too."
         return reason if filler in ("logs", "temporary") else ""
 
@@ -223,10 +223,10 @@ class GrowStorageKind(ActionKind):
             return "Each added GiB of gp2 storage also adds 3 baseline IOPS, which refill its burst credits too."
         return ""
 
-    def suits_filler(self, filler: "Filler | None") -> bool:
+    def suits_filler(self, filler: Filler | None) -> bool:
         return filler != "temporary"  # Temporary files are better deleted.
 
-    def predict_utilisation(self, action: Action, load: "ResourceLoad", outlook: "Outlook") -> float:
+    def predict_utilisation(self, action: Action, load: ResourceLoad, outlook: Outlook) -> float:
         return _divide_by_factor(load.now, action)
 
 
@@ -238,7 +238,7 @@ class RevokeCredentialsKind(ActionKind):
         reason = f"Customer data is at risk, because the credentials of {target} are being misused."
         return Rating(compromised.get(target, 0.0), reason)
 
-    def predict_direct_benefit(self, action: Action, outlook: "Outlook") -> Rating:
+    def predict_direct_benefit(self, action: Action, outlook: Outlook) -> Rating:
         target = action.target
         if target not in outlook.compromised:
             return Rating(0.0, f"There is no sign that the credentials of {target} are misused.")
@@ -402,7 +402,7 @@ class RestoreFileKind(ActionKind):
     undoes_change = True
 
 
-def _rate_starting_again(target: ServiceName, outlook: "Outlook") -> Rating | None:
+def _rate_starting_again(target: ServiceName, outlook: Outlook) -> Rating | None:
     if target not in outlook.stopped:
         return None
     return Rating(outlook.stopped[target], f"This action would bring {target} back up.")

@@ -8,7 +8,7 @@ from abc import abstractmethod
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import Any, ClassVar, Generic, Self, TypeVar, cast
+from typing import Any, ClassVar, Self, cast
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix, FaultKind, Hypothesis
@@ -109,7 +109,7 @@ class CandidatePlan:
     use: FixCandidate
     plan: Plan
     plan_with: Callable[[Mapping[str, Argument]], Plan] | None = None
-    together_with: tuple["CandidatePlan", ...] = ()
+    together_with: tuple[CandidatePlan, ...] = ()
 
     @property
     def action(self) -> Action:
@@ -121,12 +121,7 @@ class CandidatePlan:
         return get_action_kind(self.action).undoes_change
 
 
-Use = TypeVar("Use", bound=FixCandidate)
-Fix = TypeVar("Fix")
-Target = TypeVar("Target")
-
-
-class PlatformAction(ActionKind, Generic[Use, Fix, Target]):
+class PlatformAction[Use: FixCandidate, Fix, Target](ActionKind):
     """One action on one platform. `Use` is its type of candidate, the voters rate a `Fix`, and it runs on a `Target`.
 
     The classes are in `platforms/PLATFORM/actions/kinds/`. Each builds on the `base.py` of its platform and, if the

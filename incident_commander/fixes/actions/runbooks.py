@@ -134,7 +134,7 @@ def _find_only_values(runbook: RunbookDescription) -> dict[str, str]:
     return {parameter.name: parameter.values[0].value for parameter in runbook.parameters if len(parameter.values) == 1}
 
 
-def _find_proof(runbook: RunbookDescription, service: ServiceName, telemetry: Observations) -> "Observation | None":
+def _find_proof(runbook: RunbookDescription, service: ServiceName, telemetry: Observations) -> Observation | None:
     """Return the measurement for which the built-in checks propose a team's runbook. They never choose a value."""
     from incident_commander.diagnosis.meaning.observation_kinds import find_faults_for_sign
     from incident_commander.diagnosis.observations.observation import MIN_SIGNIFICANT_STRENGTH

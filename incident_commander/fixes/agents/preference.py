@@ -1,7 +1,7 @@
 """Converts an agent's plan scores into its judgement. All voting agents use this module."""
 
 from collections.abc import Callable, Iterable
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from incident_commander.core.base import Digest
 from incident_commander.core.diagnosis.findings import Evidence
@@ -24,16 +24,13 @@ DOUBTFUL = 0.3
 """The score of a fix that the current state contradicts. Doing nothing then scores higher."""
 
 
-Key = TypeVar("Key")
-
-
 class Rating(NamedTuple):
     """An agent's score for a plan, in [0, 1], and a sentence that explains it."""
 
     score: float
     reason: str
 
-    def scale_score(self, factor: float) -> "Rating":
+    def scale_score(self, factor: float) -> Rating:
         """Return the rating with its score multiplied by a factor."""
         return Rating(self.score * factor, self.reason)
 
@@ -48,7 +45,7 @@ def select_best_rating(*ratings: Rating) -> Rating:
     return max(ratings, key=lambda rating: rating.score)
 
 
-def select_highest_scores(scores: Iterable[tuple[Key, float]]) -> dict[Key, float]:
+def select_highest_scores[Key](scores: Iterable[tuple[Key, float]]) -> dict[Key, float]:
     """Return the highest score of each key, such as a service. The keys are in the order of their first score."""
     highest: dict[Key, float] = {}
     for key, score in scores:

@@ -89,7 +89,7 @@ def has_valid_ballot_signature(signed: SignedBallot) -> bool:
         return False
     try:
         Ed25519PublicKey.from_public_bytes(key).verify(signature, signed.ballot.canonical())
-    except (InvalidSignature, ValueError):
+    except InvalidSignature, ValueError:
         return False
     return True
 

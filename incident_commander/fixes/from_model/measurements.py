@@ -87,7 +87,7 @@ def is_measured_as_idle(service: ServiceName, resource: str, reading: IncidentRe
             if during.size < _RECENT_SAMPLES:
                 return False  # A full pool also locks out its exporter.
             shares.append(during.max() / (meaning.capacity(series.unit, float(during.max())) or 1.0))
-    return bool(shares) and max(shares) < _MAX_IDLE_SHARE
+    return bool(shares and max(shares) < _MAX_IDLE_SHARE)
 
 
 def _counts_work(metric: Metric) -> bool:

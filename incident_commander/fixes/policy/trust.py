@@ -93,7 +93,7 @@ class TrustState(Value):
     def _word(self) -> str:
         return TRUST_LEVEL_WORDS[self.level]
 
-    def apply_success(self, rules: TrustRules, highest: TrustLevel) -> "TrustState":
+    def apply_success(self, rules: TrustRules, highest: TrustLevel) -> TrustState:
         """Return the state after one more confirmed success.
 
         The level rises by one step once there are enough successes.
@@ -106,7 +106,7 @@ class TrustState(Value):
             level=above, reason=(f"The level was raised from {self._word} after {counted} confirmed successes.")
         )
 
-    def apply_backtest(self, agreements: int, rules: TrustRules, highest: TrustLevel, evidence: str) -> "TrustState":
+    def apply_backtest(self, agreements: int, rules: TrustRules, highest: TrustLevel, evidence: str) -> TrustState:
         """Return the state after a backtest found `agreements` confirmed successes.
 
         If the current count is lower than `agreements`, it is raised to that number. The level rises by at most one
@@ -119,18 +119,18 @@ class TrustState(Value):
             return after
         return TrustState(level=after.level, reason=f"The level was raised from {self._word} by {evidence}.")
 
-    def reset_successes(self) -> "TrustState":
+    def reset_successes(self) -> TrustState:
         """Return the state after a person reported an action as wrong, which resets the count."""
         return self.model_copy(update={"agreements": 0})
 
-    def apply_failure(self, rules: TrustRules, why: str) -> "TrustState":
+    def apply_failure(self, rules: TrustRules, why: str) -> TrustState:
         """Return the state after an action made things worse or was undone.
 
         The level is lowered, and the count of successes is reset.
         """
         return self.lower_to(rules.demoted_to, why)
 
-    def lower_to(self, highest: TrustLevel, why: str) -> "TrustState":
+    def lower_to(self, highest: TrustLevel, why: str) -> TrustState:
         """Return the state with at most a certain level, and without its count of successes."""
         lower = min(self.level, highest, key=TRUST_LEVELS.index)
         if lower == self.level:

@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
-from typing import TextIO, TypeVar
+from typing import TextIO
 
 from pydantic import ValidationError
 
@@ -28,7 +28,6 @@ MAX_BACKTEST_DAYS = 455
 """The longest period that a backtest can cover. It equals CloudWatch's retention period for metrics."""
 
 _ID = re.compile(r"\d{8}T\d{6}[0-9a-f]{2}")
-V = TypeVar("V", bound=Value)
 
 
 class UnknownBacktest(ValueError):
@@ -126,7 +125,7 @@ class Folder:
         draft.write_text(value.model_dump_json(), "utf-8")
         draft.replace(path)
 
-    def _read(self, kind: type[V]) -> V | None:
+    def _read[V: Value](self, kind: type[V]) -> V | None:
         path = self._file(kind)
         try:
             return kind.model_validate_json(path.read_bytes())

@@ -6,7 +6,6 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TypeVar
 
 from incident_commander.core.base import RunId
 from incident_commander.core.diagnosis.findings import Prediction
@@ -26,8 +25,6 @@ from incident_commander.core.telemetry import (
 )
 from incident_commander.telemetry.ttl_cache import TtlCache
 from incident_commander.telemetry.unconfigured import NoTelemetry
-
-T = TypeVar("T")
 
 _THROTTLED = re.compile(rf"\b429\b|{RAISE_LIMIT}")
 """Matches the error messages that telemetry sources return when they throttle requests."""
@@ -50,7 +47,7 @@ class Patience:
     pause_seconds: float = 0.25
     waits_seconds: tuple[float, ...] = (5, 20, 65, 130, 260)
 
-    async def read(self, ask: Callable[[], Awaitable[T]]) -> T:
+    async def read[T](self, ask: Callable[[], Awaitable[T]]) -> T:
         """Call `ask`, retrying while it is throttled. Raises Stopped if every attempt is throttled."""
         for wait in (0, *self.waits_seconds):
             await asyncio.sleep(wait)
@@ -165,7 +162,7 @@ class Past:
         """Return the current topology, because the sources do not store earlier ones."""
         return await self._topology.get(None, partial(self._patience.read, self._present.topology.topology))
 
-    async def _read(self, cache: TtlCache[Window, T], ask: Callable[[Window], Awaitable[T]], window: Window) -> T:
+    async def _read[T](self, cache: TtlCache[Window, T], ask: Callable[[Window], Awaitable[T]], window: Window) -> T:
         end = min(window.end, self.clock.moment)
         cut = Window(start=min(window.start, end), end=end)
         return await cache.get(cut, partial(self._patience.read, partial(ask, cut)))

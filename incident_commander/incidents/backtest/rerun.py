@@ -9,7 +9,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import cache, partial
-from typing import NoReturn, TypeVar, get_args
+from typing import NoReturn, get_args
 
 from dbos import StepOptions
 from dbos import error as dbos_error
@@ -53,7 +53,6 @@ FOLLOWED_FOR = timedelta(hours=2)
 """An incident's follow-up period. Afterwards, it is investigated only when an alert is added or its last alert ends."""
 
 _REACHED = ValueKey("backtest/reached", StoredMoment, empty_is_missing=True)
-T = TypeVar("T")
 
 
 class Seen(Value):
@@ -167,7 +166,7 @@ class Rerun:
 class _Directly(Lifecycle):
     """Runs the stages directly, because the workflow engine waits in real time. Progress is tracked in the ledger."""
 
-    async def _durably(self, options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
+    async def _durably[T](self, options: StepOptions, work: Callable[[], Awaitable[T]]) -> T:
         try:
             return await work()
         except BacktestStopped:

@@ -4,7 +4,7 @@ import re
 import unicodedata
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TypeVar, get_args
+from typing import get_args
 
 from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.spreadsheet import MAX_SHEET_BYTES, BadSheet, Column, CsvRow, read_sheet, write_sheet
@@ -14,8 +14,6 @@ from incident_commander.fixes.catalogue import load_catalogue
 from .episodes import Episode
 from .outcomes import BEFORE_PAGE, NOBODY, EpisodeOutcome, Fix, Rating, match_outcomes
 from .report import names_action
-
-T = TypeVar("T")
 
 MAX_ROWS = 5000
 
@@ -121,7 +119,7 @@ def _service(row: CsvRow, column: str) -> str:
     return "" if _key(row.text(column)) in _NOT_KNOWN else row.text(column)[:200]
 
 
-def _word(row: CsvRow, column: str, written: str, known: Mapping[str, T]) -> T | None:
+def _word[T](row: CsvRow, column: str, written: str, known: Mapping[str, T]) -> T | None:
     key = _key(written)
     if key not in known and key not in _NOT_KNOWN:
         raise row.problem(column, f"is not known; write one of {', '.join(map(str, dict.fromkeys(known.values())))}")

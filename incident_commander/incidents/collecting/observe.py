@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from incident_commander.alerts.naming.aws_resources import apply_resource_names, apply_watched_services
 from incident_commander.alerts.naming.stages import filter_changes_by_stage
@@ -196,10 +196,7 @@ class _Read(Protocol):
     def source(self) -> str: ...
 
 
-_R = TypeVar("_R", bound=_Read)
-
-
-def _without_self_test(read: tuple[_R, ...]) -> tuple[_R, ...]:
+def _without_self_test[R: _Read](read: tuple[R, ...]) -> tuple[R, ...]:
     others = tuple(item for item in read if item.service != SELF_TEST_NAME)
     return others if len(others) < len(read) else read
 

@@ -1,19 +1,17 @@
 """Hides the secrets in all the text of an exported incident (a case) before the case leaves the installation."""
 
 from dataclasses import fields, is_dataclass, replace
-from typing import TypeVar, cast
+from typing import cast
 
 from pydantic import BaseModel
 
 from incident_commander.core.privacy.redaction import redact_fields, redact_secrets
 
-T = TypeVar("T")
-
 _PAIRS = ("labels", "attributes", "other")
 """The fields that hold (name, value) pairs, in which a secret can be recognised by its name."""
 
 
-def hide_case_secrets(case: T) -> T:
+def hide_case_secrets[T](case: T) -> T:
     """Return a copy with each secret replaced by `HIDDEN`. Every field is visited, so new fields are covered too."""
 
     def visit(value: object, name: str = "") -> object:

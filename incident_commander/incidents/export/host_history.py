@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
-from typing import TypeVar
 
 from incident_commander.core.hosts import (
     Disk,
@@ -24,9 +23,6 @@ _STATE_AFTER = {
     "paused": "paused",
 }
 _STATE_BEFORE = {"started": "stopped", "resumed": "paused"}
-
-E = TypeVar("E", bound=ProbeEvent)
-P = TypeVar("P", bound=ObservedEndpoint)
 
 
 def rewind_host_state(host: HostState, at: datetime) -> HostState:
@@ -69,11 +65,13 @@ def _report_until(report: HostReport, until: datetime) -> HostReport:
     )
 
 
-def _events_until(events: Iterable[E], until: datetime) -> tuple[E, ...]:
+def _events_until[E: ProbeEvent](events: Iterable[E], until: datetime) -> tuple[E, ...]:
     return tuple(each for each in events if each.at <= until)
 
 
-def _endpoints_until(endpoints: Iterable[P], sampled_at: datetime, **unknown: object) -> tuple[P, ...]:
+def _endpoints_until[P: ObservedEndpoint](
+    endpoints: Iterable[P], sampled_at: datetime, **unknown: object
+) -> tuple[P, ...]:
     known = (each for each in endpoints if each.first_seen <= sampled_at)
     return tuple(each.updated({"last_seen": min(each.last_seen, sampled_at), **unknown}) for each in known)
 

@@ -123,7 +123,7 @@ class PendingApproval(Value):
     proposed_by: ProposedBy = "agents"
     objections: tuple[str, ...] = Field(default=(), exclude_if=lambda objections: not objections)
     is_blocked: bool = Field(default=False, exclude_if=lambda is_blocked: not is_blocked)
-    alternatives: tuple["PendingApproval", ...] = Field(default=(), exclude_if=lambda others: not others)
+    alternatives: tuple[PendingApproval, ...] = Field(default=(), exclude_if=lambda others: not others)
     steps: tuple[ApprovalStep, ...] = Field(default=(), exclude_if=lambda steps: not steps)
     also_touches: tuple[str, ...] = Field(default=(), exclude_if=lambda services: not services)
     is_remembered: bool = Field(default=False, exclude_if=lambda is_remembered: not is_remembered)
@@ -141,7 +141,7 @@ class PendingApproval(Value):
         return self.proposed_by != "model" and not get_named_kind(self.action, self.hosts).needs_own_approval
 
     @property
-    def options(self) -> tuple["PendingApproval", ...]:
+    def options(self) -> tuple[PendingApproval, ...]:
         """This option and its alternatives, oldest first, so that a new option never takes the place of an open one."""
         return tuple(sorted((self, *self.alternatives), key=lambda each: each.requested_at))
 
@@ -215,7 +215,7 @@ def _describe_option(
         requested_at=option.requested_at,
         expires_at=option.request.expires_at,
         proposed_by="both" if _model_proposes(record, plan) else "agents",
-        steps=tuple(map(_describe_step, plan.steps, plan.actions)),
+        steps=tuple(map(_describe_step, plan.steps, plan.actions, strict=False)),
         also_touches=also_touches,
         written_fix=plan.written_fix or "",
     )

@@ -219,7 +219,7 @@ class FixWatch:
                 await context.note("check.judged", "verification", outcome, name=f"{index}/{now.timestamp():.0f}")
                 await context.flush()
         await self._note_missing_data(outcomes, gap, now, has_clusters=bool(clusters))
-        return any(map(self._may_be_relapsing, self._checks, outcomes))
+        return any(map(self._may_be_relapsing, self._checks, outcomes, strict=True))
 
     async def _is_unrelated(self, guard: Check, before: float | None) -> bool:
         """Return whether a failed guard's service was failing before the fix, and has no known link to the fix.

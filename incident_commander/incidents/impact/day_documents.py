@@ -10,7 +10,7 @@ from datetime import datetime
 from functools import cache, lru_cache
 from itertools import chain
 from operator import attrgetter
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from pydantic import TypeAdapter
 
@@ -26,8 +26,7 @@ MAX_CACHED_DAYS = 4000
 """For how many days the totals of all incidents are parsed only once. It is more than ten years."""
 _GROUPINGS: tuple[TableGrouping[Any], ...] = (BY_RESPONSE, BY_FOLLOW_UPS, BY_FIGURES)
 _AUDIENCE, _TOTALS = TypeAdapter(Audience), TypeAdapter(TimeTotals)
-P = TypeVar("P")
-GroupLine = tuple[Audience, P, DayGroup]
+type GroupLine[P] = tuple[Audience, P, DayGroup]
 
 
 def write_day(day: datetime, incidents: Sequence[IncidentFacts]) -> dict[DayColumn, str]:
@@ -41,7 +40,7 @@ def write_day(day: datetime, incidents: Sequence[IncidentFacts]) -> dict[DayColu
     }
 
 
-def write_groups(grouping: TableGrouping[P], incidents: Sequence[IncidentFacts]) -> str:
+def write_groups[P](grouping: TableGrouping[P], incidents: Sequence[IncidentFacts]) -> str:
     """Return the document with the groups of some incidents, which must be given oldest first."""
     groups: dict[tuple[Audience, P], list[GroupMember]] = defaultdict(list)
     for facts in incidents:
@@ -88,7 +87,7 @@ class TotalsParser:
         return [_TOTALS.validate_json(totals) for _, totals in self._lines.select(document)]
 
 
-class GroupParser(Generic[P]):
+class GroupParser[P]:
     """Parses the groups that count for a role and a team. `column` names the documents that it needs."""
 
     def __init__(self, grouping: TableGrouping[P], within: Within, team: TeamScope | None) -> None:
@@ -106,7 +105,7 @@ class GroupParser(Generic[P]):
         return lines
 
 
-def combine_groups(days: Iterable[Iterable[GroupLine[P]]]) -> list[IncidentGroup[P]]:
+def combine_groups[P](days: Iterable[Iterable[GroupLine[P]]]) -> list[IncidentGroup[P]]:
     """Return one group for each audience and profile of some days, sorted by their oldest incidents."""
     combined = group_pairs(((audience, profile), day) for audience, profile, day in chain.from_iterable(days))
     groups = (IncidentGroup(audience, profile, own) for (audience, profile), own in combined.items())
@@ -118,5 +117,5 @@ def _parse_whole_day(document: str) -> TimeTotals:
     return _TOTALS.validate_json(document)
 
 
-def _dump(adapter: TypeAdapter[P], value: P) -> str:
+def _dump[P](adapter: TypeAdapter[P], value: P) -> str:
     return adapter.dump_json(value, exclude_defaults=True).decode()

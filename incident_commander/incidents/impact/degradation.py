@@ -39,7 +39,7 @@ class LossCurve:
     high: FloatArray
     measured: FloatArray
 
-    def within(self, counted: FloatArray) -> "LossCurve":
+    def within(self, counted: FloatArray) -> LossCurve:
         """Return a copy of the curve with no loss wherever `counted` is 0."""
         return LossCurve(self.low * counted, self.seen * counted, self.high * counted, self.measured)
 

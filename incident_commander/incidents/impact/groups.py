@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
 from heapq import nsmallest
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from pydantic import TypeAdapter
 
@@ -37,7 +37,6 @@ FIGURES_OF_INCIDENTS = frozenset((*DURATIONS, *_SELECTIONS, *_COSTS))
 """The keys of the figures that are computed from incidents. The others come from forecasts or the cost file,
 or are only in the API.
 """
-P = TypeVar("P")
 
 
 class GroupMember(NamedTuple):
@@ -76,7 +75,7 @@ class DayGroup(NamedTuple):
     document: str
 
 
-class IncidentGroup(Generic[P]):
+class IncidentGroup[P]:
     """The incidents of a period that have the same audience and the same profile."""
 
     def __init__(self, audience: Audience, profile: P, days: Sequence[DayGroup]) -> None:
@@ -93,7 +92,7 @@ class IncidentGroup(Generic[P]):
 
 
 @dataclass(frozen=True, eq=False)
-class TableGrouping(Generic[P]):
+class TableGrouping[P]:
     """A way to group incidents. `describe` returns an incident's profile and its member, or None to leave it out."""
 
     column: DayColumn
@@ -147,7 +146,7 @@ class FigureProfile(NamedTuple):
         return (f"{key}/{amounts}" if key in _COSTS else key) in self.figures
 
 
-def list_oldest_members(groups: Iterable[IncidentGroup[P]], count: int) -> list[GroupMember]:
+def list_oldest_members[P](groups: Iterable[IncidentGroup[P]], count: int) -> list[GroupMember]:
     """Return the oldest incidents of some groups, without parsing the days that cannot have any of them."""
     days = nsmallest(count, (day for group in groups for day in group.days))
     return nsmallest(count, _parse_members(days))

@@ -16,7 +16,6 @@ import contextlib
 import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import TypeVar
 
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
@@ -48,7 +47,6 @@ TOTALS_VERSION = 2
 _EVER = datetime.min.replace(tzinfo=UTC)
 _DAY = timedelta(days=1)
 _FACTS = TypeAdapter(IncidentFacts)
-T = TypeVar("T")
 _log = logging.getLogger(__name__)
 
 
@@ -106,7 +104,7 @@ class StoredHistory:
             await self._apply(min(newest, self._read + EVENTS_AT_ONCE))
         return self._read < newest
 
-    async def load_days(
+    async def load_days[T](
         self, period: Period, column: DayColumn, parse: Callable[[str], T], totals_until: datetime
     ) -> dict[datetime, T]:
         """Return the valid totals of a period's whole days before `totals_until`, and load the other days' facts."""
@@ -294,7 +292,7 @@ def _sum_day(day: datetime, documents: Sequence[str]) -> dict[DayColumn, str]:
     return write_day(day, select_incidents(history, Period(name="", start=day, end=day + _DAY)))
 
 
-def _parse_days(documents: Mapping[datetime, str], parse: Callable[[str], T]) -> dict[datetime, T]:
+def _parse_days[T](documents: Mapping[datetime, str], parse: Callable[[str], T]) -> dict[datetime, T]:
     parsed = {}
     for day, document in documents.items():
         try:

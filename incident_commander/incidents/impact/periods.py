@@ -62,7 +62,7 @@ class Period(Value):
         """Return a moment in the period's time zone. Adding days to the result keeps its time of day."""
         return _localise(moment, self.time_zone)
 
-    def before(self) -> "Period | None":
+    def before(self) -> Period | None:
         """The previous week, month or quarter, or the preceding period of equal length. None for the period `all`."""
         if self.start is None or (self.start - (self.end - self.start)).year <= _YEARS.start:
             return None
@@ -72,7 +72,7 @@ class Period(Value):
                 return parse_reporting_period(kind, start - _DAY, self.time_zone)
         return _between(start - (end - start), start)
 
-    def find_comparable(self, now: datetime) -> "Period | None":
+    def find_comparable(self, now: datetime) -> Period | None:
         """Return the previous period for comparison.
 
         If this period is still in progress, the previous period is shortened to the same number of days.
@@ -93,7 +93,7 @@ def parse_reporting_period(written: str, now: datetime, zone: tzinfo = UTC) -> P
     tomorrow = datetime.combine(now.astimezone(zone).date() + _DAY, time.min, zone)
     try:
         found = _period(name, tomorrow, zone)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         found = None
     if found is None or (found.start and not (found.start < found.end and found.start.year in _YEARS)):
         raise BadPeriod(f"{written[:60]!r} is not a period; write one such as {EXAMPLES}")

@@ -103,7 +103,7 @@ class ResponseFacts:
             case "incident.status_changed":
                 self._change_status(event)
 
-    def adopt_pages(self, merged: "ResponseFacts") -> None:
+    def adopt_pages(self, merged: ResponseFacts) -> None:
         """Add the pages of an incident that was merged into this one, as occurrences of their own."""
         lowest = min([0, *(page.occurrence for page in self.pages)])
         highest = max((page.occurrence for page in merged.pages), default=0)

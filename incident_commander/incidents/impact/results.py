@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable, Collection, Hashable, Iterator,
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from itertools import chain
-from typing import Any, NamedTuple, TypeVar, cast
+from typing import Any, NamedTuple, cast
 
 from cachetools import LRUCache
 from pydantic import Field
@@ -35,8 +35,6 @@ _INCIDENTS_PER_SECOND_OF_REUSE = 4000
 _MAX_CACHED_RESULTS = 64
 MAX_CACHED_INCIDENTS = 60_000
 """For how many incidents the cached tables of Insights may have groups. Each takes up to a kilobyte."""
-P = TypeVar("P")
-T = TypeVar("T")
 _MONTH = timedelta(days=30)
 _EVER = datetime(2000, 1, 1, tzinfo=UTC)
 
@@ -225,7 +223,7 @@ class LedgerResults:
         before = await self._with_risks(trend.before) if trend.before else None
         return trend.model_copy(update={"results": await self._with_risks(trend.results), "before": before})
 
-    async def summarise(
+    async def summarise[P, T](
         self,
         key: Hashable,
         grouping: TableGrouping[P],
@@ -279,7 +277,7 @@ class LedgerResults:
             async with self._lock:
                 has_more = await self._stored.store_next_day(self._database.now() - HOURLY_SPAN)
 
-    async def _reuse(
+    async def _reuse[T](
         self, key: Hashable, compute: Callable[[], Awaitable[tuple[T, int]]], *, is_table: bool = False
     ) -> T:
         """Return a cached result, or compute it. `compute` also returns how many incidents the result covers."""

@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from heapq import nlargest
 from itertools import chain
-from typing import NamedTuple, TypeVar, get_args
+from typing import NamedTuple, get_args
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.utilities.grouping import group_pairs
@@ -90,11 +90,6 @@ class Ranked(NamedTuple):
     score: tuple[Decimal, ...]
     earliness: int
     id: IncidentId
-
-
-_Sum = TypeVar("_Sum", IncidentCounts, DurationTotal, MoneyTotal, Bounds)
-K = TypeVar("K")
-V = TypeVar("V")
 
 
 @dataclass(frozen=True, slots=True)
@@ -253,11 +248,11 @@ def _find_span(facts: IncidentFacts) -> tuple[int, int | None]:
     return (facts.began_at - _EPOCH) // _MICROSECOND, end
 
 
-def _add(parts: Sequence[_Sum]) -> _Sum:
+def _add[Sum: (IncidentCounts, DurationTotal, MoneyTotal, Bounds)](parts: Sequence[Sum]) -> Sum:
     """Add up each field of one or more tuples."""
-    return type(parts[0])(*(sum(values) for values in zip(*parts, strict=True)))
+    return type(parts[0])._make(sum(values) for values in zip(*parts, strict=True))
 
 
-def _combine_by_key(parts: Iterable[Mapping[K, V]], combine: Callable[[Sequence[V]], V]) -> dict[K, V]:
+def _combine_by_key[K, V](parts: Iterable[Mapping[K, V]], combine: Callable[[Sequence[V]], V]) -> dict[K, V]:
     grouped = group_pairs(chain.from_iterable(part.items() for part in parts))
     return {key: combine(values) for key, values in grouped.items()}

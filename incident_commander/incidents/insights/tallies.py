@@ -4,14 +4,12 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import repeat
 from statistics import median
-from typing import Any, Literal, NamedTuple, TypeVar
+from typing import Any, Literal, NamedTuple
 
 from incident_commander.core.utilities.grouping import group_pairs
 
 from ..impact.groups import GroupMember, IncidentGroup, ResponseProfile
 
-K = TypeVar("K", bound=Hashable)
-P = TypeVar("P")
 ResponseGroup = IncidentGroup[ResponseProfile]
 
 
@@ -93,18 +91,18 @@ PAGES = InsightColumn("pages", "Pages", "page")
 NIGHT_PAGES = InsightColumn("night-pages", "Night pages", "page")
 
 
-def sum_sizes(groups: Iterable[IncidentGroup[P]]) -> int:
+def sum_sizes[P](groups: Iterable[IncidentGroup[P]]) -> int:
     """Return the number of incidents in some groups."""
     return sum(group.size for group in groups)
 
 
-def count_incidents(groups: Iterable[IncidentGroup[P]]) -> IncidentTally:
+def count_incidents[P](groups: Iterable[IncidentGroup[P]]) -> IncidentTally:
     """Return the number of incidents in some groups, as a figure."""
     counted = list(groups)
     return IncidentTally(sum_sizes(counted), counted)
 
 
-def sum_group_parts(groups: Iterable[IncidentGroup[P]], measure: Callable[[P], float]) -> IncidentTally:
+def sum_group_parts[P](groups: Iterable[IncidentGroup[P]], measure: Callable[[P], float]) -> IncidentTally:
     """Return the sum of a part that each incident's profile decides. Incidents that add nothing are left out."""
     added = [(group, part) for group in groups if (part := measure(group.profile))]
     total = sum(group.size * part for group, part in added)
@@ -131,7 +129,7 @@ def measure_median(parts: Iterable[tuple[GroupMember, float | None]]) -> Inciden
     return IncidentTally(median(known) if known else None, incidents, known)
 
 
-def split_groups(
+def split_groups[P, K: Hashable](
     groups: Iterable[IncidentGroup[P]], list_keys: Callable[[IncidentGroup[P]], Iterable[K]]
 ) -> dict[K, list[IncidentGroup[P]]]:
     """Return the groups of each key. A group can have any number of different keys."""

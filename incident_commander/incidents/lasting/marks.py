@@ -34,7 +34,7 @@ class FollowMark(Value):
     in_code_at: UtcDatetime | None = None
 
     @property
-    def key(self) -> ValueKey["FollowMark"]:
+    def key(self) -> ValueKey[FollowMark]:
         """Where the mark is stored. The key of a step begins with its incident's ID, so both are archived together."""
         return MARKS.of(self.keys[0])
 

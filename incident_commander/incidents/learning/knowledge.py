@@ -4,7 +4,6 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
-from typing import TypeVar
 
 from pydantic import JsonValue, TypeAdapter
 
@@ -19,7 +18,6 @@ from incident_commander.llm.setup.parts import RUNBOOKS_FOLDER, KnowledgeArticle
 from ..postmortem.article import write_knowledge_article
 from .memory import read_memory_corrections
 
-V = TypeVar("V", bound=Value)
 MAX_RUNBOOK_LENGTH = 100_000
 """The number of characters that are uploaded of a runbook. Ten of them then fit into one request to AWS."""
 _JSON: TypeAdapter[JsonValue] = TypeAdapter(JsonValue)
@@ -99,7 +97,7 @@ def write_knowledge_articles(folder: Path, found: Iterable[KnowledgeArticle], fo
     return Written(tuple(new), tuple(changed), tuple(same), tuple(gone))
 
 
-def _mask_secrets(masks: Masks, value: V) -> V:
+def _mask_secrets[V: Value](masks: Masks, value: V) -> V:
     return type(value).model_validate(_without_secrets(masks, _JSON.validate_python(value.model_dump(mode="json"))))
 
 

@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 from functools import reduce, wraps
-from typing import TYPE_CHECKING, ParamSpec
+from typing import TYPE_CHECKING
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Diagnosis, Evidence, Hypothesis
@@ -40,7 +40,6 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-P = ParamSpec("P")
 
 SIMILAR = 5
 """The number of passages about similar incidents to use."""
@@ -48,7 +47,7 @@ MAX_SYMPTOMS = 12
 """The maximum number of observations to include in a document search."""
 
 
-def _catching_errors(ask: Callable[P, Awaitable[AiAnswers]]) -> Callable[P, Coroutine[None, None, AiAnswers]]:
+def _catching_errors[**P](ask: Callable[P, Awaitable[AiAnswers]]) -> Callable[P, Coroutine[None, None, AiAnswers]]:
     """Make a question log any error, and return the error as its answer."""
 
     @wraps(ask)
@@ -73,7 +72,7 @@ class AiAdvisor:
         remembers: Whether to store the outcome of incidents in the AI service's memory.
     """
 
-    def __init__(self, ai_services: "AiServices", practice: bool = False, remembers: bool = True) -> None:
+    def __init__(self, ai_services: AiServices, practice: bool = False, remembers: bool = True) -> None:
         self._ai_services = ai_services
         self._demo = practice
         self.remembers = remembers
@@ -245,7 +244,7 @@ def _for(agent: str, incident: Incident) -> Asked:
     return Asked(agent, incident.id, practice=incident.traits.simulated)
 
 
-def _is_local(said: "MeteredAnswer[Analysis] | MeteredAnswer[Draft]") -> bool:
+def _is_local(said: MeteredAnswer[Analysis] | MeteredAnswer[Draft]) -> bool:
     return not said.used or said.used[-1].service is None
 
 

@@ -49,7 +49,7 @@ class ModelAnswers:
     def __init__(
         self,
         investigations: ModelInvestigations,
-        stages: "Stages",
+        stages: Stages,
         environments: Environments,
         connect: Callable[[], Sources],
     ) -> None:

@@ -125,7 +125,7 @@ async def explain_forbidden_steps(
 
 async def _read_configuration(
     case: Case, environment: Environment, catalogue: Catalogue, database: Database
-) -> "_Configuration":
+) -> _Configuration:
     now = await environment.clock.now()
     async with database.read() as unit:
         since = compute_rate_window_start(catalogue, now)

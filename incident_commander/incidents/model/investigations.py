@@ -64,8 +64,8 @@ class ModelInvestigations:
     """
 
     database: Database
-    investigator: "Investigator"
-    guard: "Guard"
+    investigator: Investigator
+    guard: Guard
     analysts: Workers
     catalogue: Catalogue
     practice: bool = False
@@ -243,7 +243,7 @@ class _Journal:
             return (await unit.incidents.get(self.incident_id)).ended_at is not None
 
 
-async def screen_case(guard: "Guard", asked: Asked, case: Case, used: list[Usage] | None = None) -> Case:
+async def screen_case(guard: Guard, asked: Asked, case: Case, used: list[Usage] | None = None) -> Case:
     """Return the case, with its alert texts and changes removed if a guardrail blocks them.
 
     Guardrail usage is added to `used`.

@@ -5,7 +5,6 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TypeVar
 
 import numpy as np
 
@@ -31,7 +30,6 @@ from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..collecting.details import build_suspect, read_details
 
-T = TypeVar("T")
 Screen = Callable[[Case], Awaitable[Case]]
 """Returns a case without the texts that a guardrail blocks."""
 
@@ -170,7 +168,7 @@ class WiderTelemetry:
         return replace(seen, accounts=states or seen.accounts)
 
 
-def newest(oldest_first: Sequence[T], signal: Signal, gaps: list[Gap]) -> Sequence[T]:
+def newest[T](oldest_first: Sequence[T], signal: Signal, gaps: list[Gap]) -> Sequence[T]:
     """Return at most `MAX_QUERIED_ITEMS` items, and add a gap if there are more."""
     if len(oldest_first) <= MAX_QUERIED_ITEMS:
         return oldest_first

@@ -7,7 +7,6 @@ approval.
 import asyncio
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
-from typing import TypeVar
 
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Diagnosis
@@ -21,8 +20,6 @@ from incident_commander.fixes.agents.case import Case
 from incident_commander.telemetry.sources import Sources, open_live_environment
 
 from ..stages import Stages
-
-T = TypeVar("T")
 
 
 class Assistance:
@@ -45,7 +42,7 @@ class Assistance:
         """Diagnose an incident from current telemetry without storing the result."""
         return (await self.examine(incident_id, diagnosis.examine))[1].diagnosis
 
-    async def examine(self, incident_id: IncidentId, work: Callable[[Case], T]) -> tuple[Case, T]:
+    async def examine[T](self, incident_id: IncidentId, work: Callable[[Case], T]) -> tuple[Case, T]:
         """Read the current telemetry of an incident, and return it with the result of `work`.
 
         Calls run one at a time, so that worker processes remain available for incident response.

@@ -227,7 +227,7 @@ class PhoneAnswers:
             return _Result(False, str(refusal))
         except Forbidden as refusal:
             return _Result(False, f"Nothing was changed, because {refusal}.")
-        except (UnknownIncident, NotPossible):
+        except UnknownIncident, NotPossible:
             return _Result(False, "That incident has ended, so your response had no effect.")
 
     async def _acknowledge(self, unit: Unit, answered: AnsweredIncident, reason: str) -> str:

@@ -35,7 +35,7 @@ class Terms(Value):
     sources: dict[str, str] = {}
 
     @classmethod
-    def of(cls, settings: Settings) -> "Terms":
+    def of(cls, settings: Settings) -> Terms:
         """Return this worker's terms without its sources. The first call reads the program's files, so it blocks."""
         values = dict(settings) | {
             section.setting: file for name, section in SECTIONS.items() if (file := settings.find_file(name))
@@ -49,7 +49,7 @@ class Terms(Value):
         """Return a digest of the terms without the states of the sources."""
         return _digest({"code": self.code, **self.settings})
 
-    def with_sources(self, states: Sequence[SourceState]) -> "Terms":
+    def with_sources(self, states: Sequence[SourceState]) -> Terms:
         """Return these terms with the current states of the sources."""
         sources = {each.name: _digest(each.finding) if each.state == "degraded" else "" for each in states}
         return self.updated({"sources": sources})

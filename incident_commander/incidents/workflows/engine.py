@@ -9,7 +9,6 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coro
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import Context
 from datetime import UTC, datetime, timedelta
-from typing import ParamSpec
 
 import sqlalchemy
 from dbos import DBOS, DBOSClient, SetWorkflowID
@@ -27,7 +26,6 @@ from incident_commander.core.utilities.activity import Activity
 
 from .polling import limit_polling
 
-P = ParamSpec("P")
 Postponed = Callable[[Collection[str]], Awaitable[Collection[str]]]
 """A function that takes the IDs of unfinished workflows and returns those that the engine should not resume.
 
@@ -57,7 +55,7 @@ _FLUSH_EVENTS_SECONDS = 0.25
 _THREADS = 64
 _LAUNCHER = ThreadPoolExecutor(1, "workflow-engine")
 """The thread that launches and stops DBOS, because both can block. A process has one DBOS, so they take turns."""
-_USERS: dict["Engine", bool] = {}
+_USERS: dict[Engine, bool] = {}
 """The engines that use this process's DBOS or are waiting for it, and whether each is a leader's."""
 
 _log = logging.getLogger(__name__)
@@ -155,7 +153,7 @@ class Engine:
             for task in self._tasks:
                 task.cancel()
 
-    async def start(
+    async def start[**P](
         self, workflow: Callable[P, Coroutine[None, None, None]] | None, name: str, *args: P.args, **kwargs: P.kwargs
     ) -> bool:
         """Start a workflow unless it is running or complete, and return whether it was started.

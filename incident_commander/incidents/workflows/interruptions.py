@@ -2,11 +2,8 @@
 
 import asyncio
 from collections.abc import Awaitable
-from typing import TypeVar
 
 from incident_commander.core.base import IncidentId
-
-T = TypeVar("T")
 
 
 class Interruptions:
@@ -15,7 +12,7 @@ class Interruptions:
     def __init__(self) -> None:
         self._deadlines: dict[IncidentId, asyncio.Timeout] = {}
 
-    async def run(self, incident_id: IncidentId, work: Awaitable[T]) -> T | None:
+    async def run[T](self, incident_id: IncidentId, work: Awaitable[T]) -> T | None:
         """Return the result of a stage's work, or None if it was interrupted."""
         deadline = self._deadlines[incident_id] = asyncio.timeout(None)
         try:

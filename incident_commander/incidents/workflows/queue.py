@@ -45,7 +45,7 @@ class Rank(NamedTuple):
     repeated: bool
 
     @classmethod
-    def of(cls, incident: Waiting) -> "Rank":
+    def of(cls, incident: Waiting) -> Rank:
         """Rank an incident by severity, with first investigations before repeated ones.
 
         A person's request has top priority.

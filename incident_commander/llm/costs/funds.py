@@ -44,7 +44,7 @@ class Funds:
     tokens: int | None
     price: TokenPrice
 
-    def without(self, call: CallSize) -> "Funds":
+    def without(self, call: CallSize) -> Funds:
         """Return the funds that remain if a later call is paid for first. That call gets at most half of them."""
         usd = self._usd(call)
         if usd is not None:

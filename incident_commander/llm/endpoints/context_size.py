@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from typing import Any
 
-import httpx
+import httpx2
 
 from incident_commander.core.utilities.network import load_trusted_certificates
 
@@ -62,7 +62,7 @@ class ContextSize:
             reported = await _fetch_reported_size(endpoint)
         except _NotLoaded:
             return await self._load_and_ask_ollama()
-        except (httpx.HTTPError, TimeoutError):  # The request to the model that follows reports the problem.
+        except httpx2.HTTPError, TimeoutError:  # The request to the model that follows reports the problem.
             return await self._assumed(UNKNOWN_TOKENS)
         return self._remember(reported or await self._assumed(UNKNOWN_TOKENS))
 
@@ -85,7 +85,7 @@ class ContextSize:
             async with create_endpoint_client(endpoint) as http, asyncio.timeout(endpoint.request_seconds):
                 await http.post(f"{_root(endpoint)}/api/generate", json={"model": endpoint.model, "stream": False})
                 tokens = await _ask_running_model(http, endpoint)
-        except (httpx.HTTPError, TimeoutError, *_UNEXPECTED_ANSWER):  # The request that follows reports the problem.
+        except (httpx2.HTTPError, TimeoutError, *_UNEXPECTED_ANSWER):  # The request that follows reports the problem.
             tokens = None
         if isinstance(tokens, int) and tokens > 0:
             return self._remember(SourcedContextSize(tokens, "reported by the server"))
@@ -117,7 +117,7 @@ async def _fetch_reported_size(endpoint: ModelEndpoint) -> SourcedContextSize | 
     return None
 
 
-async def _ask_model_list(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> object:
+async def _ask_model_list(http: httpx2.AsyncClient, endpoint: ModelEndpoint) -> object:
     """Read the context size from the list of models, where vLLM, OpenRouter, Groq and Mistral report it."""
     models = (await http.get(f"{endpoint.url}/models", params=endpoint.query)).json()["data"]
     model = {each["id"]: each for each in models}[endpoint.model]
@@ -125,13 +125,13 @@ async def _ask_model_list(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> o
     return next((model[name] for name in names if model.get(name)), None)
 
 
-async def _llama_cpp(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> object:
+async def _llama_cpp(http: httpx2.AsyncClient, endpoint: ModelEndpoint) -> object:
     """Read the context size of one llama.cpp slot. With several slots, this size is less than `--ctx-size`."""
     answer = await http.get(f"{_root(endpoint)}/props", params={"model": endpoint.model})
     return answer.json()["default_generation_settings"]["n_ctx"]
 
 
-async def _ollama(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> object:
+async def _ollama(http: httpx2.AsyncClient, endpoint: ModelEndpoint) -> object:
     """Read the context size from Ollama.
 
     Ollama's context size is often far below the model's maximum, and Ollama truncates longer requests without an error.
@@ -144,13 +144,13 @@ async def _ollama(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> object:
     raise _NotLoaded
 
 
-async def _ask_running_model(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> object:
+async def _ask_running_model(http: httpx2.AsyncClient, endpoint: ModelEndpoint) -> object:
     running: list[Any] = (await http.get(f"{_root(endpoint)}/api/ps")).json()["models"]
     names = (endpoint.model, f"{endpoint.model}:latest")
     return next((model.get("context_length") for model in running if model["name"] in names), None)
 
 
-async def _litellm(http: httpx.AsyncClient, endpoint: ModelEndpoint) -> object:
+async def _litellm(http: httpx2.AsyncClient, endpoint: ModelEndpoint) -> object:
     models = (await http.get(f"{_root(endpoint)}/model/info")).json()["data"]
     return min(each["model_info"]["max_input_tokens"] for each in models if each["model_name"] == endpoint.model)
 

@@ -67,7 +67,7 @@ class Dialect:
     has_call_lists: bool = False
     has_streaming: bool = True
 
-    def after_refusal(self, message: str, *, may_drop_tools: bool) -> "Dialect | None":
+    def after_refusal(self, message: str, *, may_drop_tools: bool) -> Dialect | None:
         """Return the dialect without the feature that an error message refuses, or None if it mentions none."""
         said = message.lower()
         return (
@@ -76,7 +76,7 @@ class Dialect:
             or self._with_other_calls(said, may_drop_tools)
         )
 
-    def with_shorter_output(self, message: str, request: TurnRequest) -> "Dialect | None":
+    def with_shorter_output(self, message: str, request: TurnRequest) -> Dialect | None:
         """Return the dialect with the output limit that an error message asks for, or None if it asks for none."""
         said, refused = message.lower(), self.output_tokens(request.max_tokens)
         is_other_fault = re.search(r"unsupported|not supported|instead|budget_tokens", said)
@@ -89,7 +89,7 @@ class Dialect:
         """Return the output limit to send."""
         return min(wanted, self.max_output_tokens or wanted)
 
-    def _without_parameter(self, said: str) -> "Dialect | None":
+    def _without_parameter(self, said: str) -> Dialect | None:
         if self.limit_name == "max_tokens" and "max_completion_tokens" in said:
             return replace(self, limit_name="max_completion_tokens")
         if self.has_temperature and "temperature" in said:
@@ -100,7 +100,7 @@ class Dialect:
             return replace(self, has_streaming=False)
         return None
 
-    def _with_other_messages(self, said: str) -> "Dialect | None":
+    def _with_other_messages(self, said: str) -> Dialect | None:
         if self.has_system_role and re.search(r"system role|does not support 'system'|roles must alternate", said):
             return replace(self, has_system_role=False)
         if self.has_cache_points and re.search(r"cachepoint|cache_control|prompt caching", said):
@@ -111,7 +111,7 @@ class Dialect:
             return replace(self, has_thinking=False)
         return None
 
-    def _with_other_calls(self, said: str, may_drop_tools: bool) -> "Dialect | None":
+    def _with_other_calls(self, said: str, may_drop_tools: bool) -> Dialect | None:
         if not self.has_tools:
             if self.json_format and re.search(r"response_format|json_object|schema|grammar", said):
                 return replace(self, json_format="json_object" if self.json_format == "json_schema" else "")

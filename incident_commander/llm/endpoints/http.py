@@ -1,8 +1,8 @@
 """Creates the HTTP client for a model endpoint."""
 
-import httpx
+import httpx2
 
-from incident_commander.core.utilities.http import create_http_client
+from incident_commander.core.utilities.http import RoutingTransport
 
 from .endpoint import ModelEndpoint
 
@@ -12,16 +12,20 @@ _SENT_HEADERS = frozenset(
 )
 
 
-def create_endpoint_client(endpoint: ModelEndpoint) -> httpx.AsyncClient:
+def create_endpoint_client(endpoint: ModelEndpoint) -> httpx2.AsyncClient:
     """Return a client that does not follow redirects and sends no credentials other than the endpoint's own key.
 
     The vendors' libraries add keys, account IDs and headers from variables such as OPENAI_API_KEY. These values may be
     meant for another program and another host, so the client removes them from each request.
     """
 
-    async def authenticate(request: httpx.Request) -> None:
+    async def authenticate(request: httpx2.Request) -> None:
         for name in set(request.headers) - _SENT_HEADERS:
             del request.headers[name]
         request.headers.update(endpoint.credentials)
 
-    return create_http_client(httpx.Timeout(None, connect=CONNECT_SECONDS), before_request=authenticate)
+    return httpx2.AsyncClient(
+        transport=RoutingTransport(httpx2),  # type: ignore[arg-type]  # Both libraries have the same interface.
+        timeout=httpx2.Timeout(None, connect=CONNECT_SECONDS),
+        event_hooks={"request": [authenticate]},
+    )

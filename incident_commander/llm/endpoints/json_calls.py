@@ -119,7 +119,7 @@ def _first_object(text: str) -> str:
     """
     try:
         return text[: json.JSONDecoder(strict=False).raw_decode(text)[1]]
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text or "null"
 
 

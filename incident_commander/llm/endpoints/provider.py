@@ -95,7 +95,7 @@ class EndpointProvider:
         """Whether the server supports tool calls, and the model has not ignored its tools since it last called one."""
         return self.dialect.has_tools and not self._json_conversations
 
-    def load(self) -> Callable[[ModelEndpoint, Dialect, TurnRequest], Awaitable["Streamed"]]:
+    def load(self) -> Callable[[ModelEndpoint, Dialect, TurnRequest], Awaitable[Streamed]]:
         """Return the function that sends a request. The first call blocks for seconds, so make it in a thread."""
         from . import streams
 
@@ -175,7 +175,7 @@ class EndpointProvider:
             after_slip=lambda reason: self._repeat(request, ends, slips + 1, reason),
         )
 
-    def _read(self, streamed: "Streamed", request: TurnRequest, dialect: Dialect, *, must_call: bool) -> ChatTurn:
+    def _read(self, streamed: Streamed, request: TurnRequest, dialect: Dialect, *, must_call: bool) -> ChatTurn:
         if streamed.stop_reason == _DECLINED and streamed.refusal_category != _NO_FALLBACK_CATEGORY:
             self._declined[_conversation(request)] = True
         turn = _turn(streamed, request, must_call=must_call)
@@ -183,7 +183,7 @@ class EndpointProvider:
             self._json_conversations.clear()
         return turn.model_copy(update={"saved_tokens": count_saved_tokens(self._cost, streamed.cached[0])})
 
-    async def _send(self, request: TurnRequest, tried: list[Dialect]) -> "Streamed":
+    async def _send(self, request: TurnRequest, tried: list[Dialect]) -> Streamed:
         """Send a request in the last dialect of `tried`, and add another dialect for as long as one may help."""
         send = self.load()
         while True:
@@ -201,7 +201,7 @@ class EndpointProvider:
                     failure.as_brief()
                 raise
 
-    def _learn(self, tried: Sequence[Dialect], request: TurnRequest, streamed: "Streamed") -> bool:
+    def _learn(self, tried: Sequence[Dialect], request: TurnRequest, streamed: Streamed) -> bool:
         """Remember the dialect that worked, and return whether the model ignored its tools.
 
         If the model ignored them, the rest of the conversation asks for tool calls as JSON text. A turn that was cut
@@ -248,7 +248,7 @@ class EndpointProvider:
             failure.as_brief(parse_retry_after_seconds(refused.headers, refused.body)) if is_brief else failure
         ) from None
 
-    def _charged(self, streamed: "Streamed", request: TurnRequest) -> Cost:
+    def _charged(self, streamed: Streamed, request: TurnRequest) -> Cost:
         if streamed.input_tokens is not None and streamed.output_tokens is not None:
             return self._cost(streamed.input_tokens, streamed.output_tokens, streamed.cached)
         # The model may have thought without showing it.
@@ -274,7 +274,7 @@ def _conversation(request: TurnRequest) -> str:
     return compute_cache_key(request.system, opening["content"][0])
 
 
-def _turn(streamed: "Streamed", request: TurnRequest, *, must_call: bool) -> ChatTurn:
+def _turn(streamed: Streamed, request: TurnRequest, *, must_call: bool) -> ChatTurn:
     if streamed.stop_reason == _DECLINED:
         category = f" (category: {streamed.refusal_category})" if streamed.refusal_category else ""
         raise UnusableAnswer(f"The provider's safeguards declined the request{category}.")

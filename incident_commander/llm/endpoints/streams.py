@@ -11,7 +11,7 @@ from contextlib import aclosing, asynccontextmanager
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, cast
 
-import httpx
+import httpx2
 from strands.event_loop.streaming import process_stream
 from strands.types.content import Messages
 from strands.types.exceptions import ContextWindowOverflowException, ModelThrottledException
@@ -54,7 +54,7 @@ _STOP_REASONS = {
     "content_filter": "content_filtered",
 }
 _CATEGORY = re.compile(r"[a-z_]{1,40}")
-_DROPPED = (httpx.ReadError, httpx.WriteError, httpx.RemoteProtocolError)
+_DROPPED = (httpx2.ReadError, httpx2.WriteError, httpx2.RemoteProtocolError)
 _ANY_TOOL = cast(ToolChoice, {"any": {}})
 _UNUSED_KEY = "unused"
 """A dummy key that stops a vendor's library from looking for credentials. The HTTP client sends the real key."""
@@ -179,7 +179,7 @@ class _Collector:
 
 
 async def _anthropic(
-    endpoint: ModelEndpoint, dialect: Dialect, request: TurnRequest, http: httpx.AsyncClient, collector: _Collector
+    endpoint: ModelEndpoint, dialect: Dialect, request: TurnRequest, http: httpx2.AsyncClient, collector: _Collector
 ) -> None:
     from strands.models.anthropic import AnthropicModel
 
@@ -201,7 +201,7 @@ async def _anthropic(
         max_tokens=request.max_tokens,
         params={"extra_body": _optional(endpoint, dialect)},
     )
-    _record_refusal_category(model.client, collector.streamed)
+    _record_refusal_category(cast("AsyncAnthropic", model.client), collector.streamed)
     choice = cast(ToolChoice, {"tool": {"name": request.must_use}}) if request.must_use else _ANY_TOOL
     forced = choice if dialect.has_tools and dialect.has_tool_choice else None
     tools = cast(list[ToolSpec], request.tools)
@@ -217,7 +217,7 @@ async def _anthropic(
             collector.add(each.get("event", {}))
 
 
-def _record_refusal_category(client: "AsyncAnthropic", streamed: Streamed) -> None:
+def _record_refusal_category(client: AsyncAnthropic, streamed: Streamed) -> None:
     """Make a client store why a request was declined, because Strands passes on only the stop reason."""
     open_stream = client.messages.stream
 
@@ -232,7 +232,7 @@ def _record_refusal_category(client: "AsyncAnthropic", streamed: Streamed) -> No
 
 
 async def _openai(
-    endpoint: ModelEndpoint, dialect: Dialect, request: TurnRequest, http: httpx.AsyncClient, collector: _Collector
+    endpoint: ModelEndpoint, dialect: Dialect, request: TurnRequest, http: httpx2.AsyncClient, collector: _Collector
 ) -> None:
     from openai import AsyncOpenAI, AsyncStream
 
@@ -372,7 +372,7 @@ def _with_notices_in_results(messages: list[dict[str, Any]]) -> list[dict[str, A
     return joined
 
 
-async def _read_chunks(stream: "AsyncStream[object]") -> AsyncIterator[Any]:
+async def _read_chunks(stream: AsyncStream[object]) -> AsyncIterator[Any]:
     """Yield the chunks of a streamed response, or the whole of a response that is not streamed."""
     response = stream.response
     is_streamed = response.headers.get("content-type", "").startswith("text/event-stream")
@@ -384,7 +384,7 @@ async def _read_chunks(stream: "AsyncStream[object]") -> AsyncIterator[Any]:
             yield chunk
 
 
-def _client_arguments(endpoint: ModelEndpoint, http: httpx.AsyncClient) -> dict[str, Any]:
+def _client_arguments(endpoint: ModelEndpoint, http: httpx2.AsyncClient) -> dict[str, Any]:
     return {
         "base_url": endpoint.url,
         "default_query": endpoint.query,
@@ -407,7 +407,7 @@ def _failure(error: BaseException, endpoint: ModelEndpoint, has_begun: bool) -> 
     Args:
         has_begun: Whether a part of the answer had arrived, which shows that the server has the right API.
     """
-    if isinstance(cause := error.__cause__ or error, httpx.TransportError) or isinstance(error, httpx.TransportError):
+    if isinstance(cause := error.__cause__ or error, httpx2.TransportError) or isinstance(error, httpx2.TransportError):
         failure = build_connection_failure(cause, endpoint)
         was_dropped = any(isinstance(each, _DROPPED) for each in (cause, error))
         return failure.as_brief() if was_dropped else failure

@@ -213,7 +213,7 @@ def _complete_statements(partial_json: str) -> list[_StatementForm]:
             return _AnswerForm.model_validate_json(partial_json.rstrip(", \n\r\t") + ending).statements
     try:
         return _AnswerForm(statements=from_json(partial_json, allow_partial=True)["statements"][:-1]).statements
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return []
 
 

@@ -9,7 +9,6 @@ import json
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Generic, TypeVar
 
 from pydantic import BaseModel, JsonValue, ValidationError
 
@@ -40,9 +39,6 @@ from .sizing import (
 from .tools import Tool, ToolError, describe_argument_error
 from .transcript import AnsweredQuestion, build_transcript_messages, shorten_transcript
 from .turns import ToolResult, Turns
-
-A = TypeVar("A", bound=BaseModel)
-T = TypeVar("T")
 
 MAX_TURNS = 12
 """The number of turns in which a model may call tools before it must answer."""
@@ -84,7 +80,7 @@ def reject_invented_evidence(checked: Checked) -> None:
 
 
 @dataclass(frozen=True, slots=True)
-class ModelQuestion(Generic[A, T]):
+class ModelQuestion[A: BaseModel, T]:
     """A question for a model, with its data and the expected form of the answer.
 
     Attributes:
@@ -131,7 +127,9 @@ class Participants:
     is_choosing_fix: bool = False
 
 
-async def ask_model(participants: Participants, question: ModelQuestion[A, T], *, is_short: bool = False) -> T | None:
+async def ask_model[A: BaseModel, T](
+    participants: Participants, question: ModelQuestion[A, T], *, is_short: bool = False
+) -> T | None:
     """Return the model's answer, or None if no answer was accepted. Check `allowance.spent` before asking again.
 
     If the question is too long for the model or for the budget, it is asked again with less data.
@@ -171,7 +169,7 @@ def load_strands() -> Callable[[Turns, str], Awaitable[None]]:
     return run_conversation
 
 
-class _Conversation(Generic[A, T]):
+class _Conversation[A: BaseModel, T]:
     """One conversation with a model. It implements `Turns`.
 
     Attributes:

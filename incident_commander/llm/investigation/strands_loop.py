@@ -6,11 +6,10 @@ Importing this module takes seconds, so import it only for an investigation.
 import json
 from collections.abc import AsyncGenerator
 from itertools import count
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import BaseModel, TypeAdapter
 from strands import Agent
-from strands.agent.conversation_manager import NullConversationManager
 from strands.models import Model
 from strands.tools import PythonAgentTool
 from strands.tools.executors import SequentialToolExecutor
@@ -23,8 +22,6 @@ from incident_commander.core.base import JsonObject
 from ..chat import ANSWER
 from .turns import Turns
 
-F = TypeVar("F", bound=BaseModel)
-
 _MAX_TOOL_CALLS_PER_TURN = 8
 _MESSAGES = TypeAdapter(list[JsonObject])
 _SPECIFICATION = TypeAdapter(ToolSpec)
@@ -36,7 +33,7 @@ async def run_conversation(conversation: Turns, opening: str) -> None:
         model=_MeteredModel(conversation),
         tools=[_tool(specification, conversation) for specification in conversation.specifications],
         callback_handler=None,
-        conversation_manager=NullConversationManager(),
+        context_manager=False,
         tool_executor=SequentialToolExecutor(),
         retry_strategy=None,
     )
@@ -59,9 +56,9 @@ class _MeteredModel(Model):
     def get_config(self) -> dict[str, object]:
         return {}
 
-    def structured_output(
+    def structured_output[F: BaseModel](
         self, output_model: type[F], prompt: Messages, system_prompt: str | None = None, **kwargs: object
-    ) -> AsyncGenerator[dict[str, F], None]:
+    ) -> AsyncGenerator[dict[str, F]]:
         """Raise an error, because the model gives structured answers by calling a tool."""
         raise NotImplementedError("the model answers by calling a tool, never by structured output")
 
@@ -71,7 +68,7 @@ class _MeteredModel(Model):
         tool_specs: list[ToolSpec] | None = None,
         system_prompt: str | None = None,
         **kwargs: object,
-    ) -> AsyncGenerator[StreamEvent, None]:
+    ) -> AsyncGenerator[StreamEvent]:
         """Return one turn, as the event stream that Strands expects."""
         history = (self._verbatim.get(index, each) for index, each in enumerate(_MESSAGES.validate_python(messages)))
         turn = await self._conversation.turn([_sendable(message) for message in history])

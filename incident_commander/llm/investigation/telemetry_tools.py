@@ -6,7 +6,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import count
-from typing import TypeVar
 
 import numpy as np
 
@@ -42,8 +41,6 @@ from .platform import InvestigatedPlatform
 from .readers import Reader, Readers, ReaderScope, SourceReader
 from .source_queries import LiveSources, QueryBudget, compute_earlier_window
 from .tools import Tool, ToolError
-
-T = TypeVar("T")
 
 _POINTS, _MAX_PLOTTED_METRICS = 18, 6
 _MAX_GAPS = 2
@@ -281,7 +278,7 @@ def _gap_notes(signal: Signal, scope: ReaderScope) -> list[str]:
     return [*(f"Incomplete: {gap.reason.rstrip('.')}." for gap in gaps[:_MAX_GAPS]), *more]
 
 
-def interleave_groups(items: Iterable[T], group: Callable[[T], object], share: int) -> list[T]:
+def interleave_groups[T](items: Iterable[T], group: Callable[[T], object], share: int) -> list[T]:
     """Keep the order of the items, but let each group have only `share` of them before the others have had a turn."""
     counts: defaultdict[object, count[int]] = defaultdict(count)
     return sorted(items, key=lambda each: next(counts[group(each)]) // share)

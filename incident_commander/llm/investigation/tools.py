@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
-from typing import Self, TypeVar
+from typing import Self
 
 from pydantic import BaseModel, JsonValue, ValidationError
 
@@ -11,8 +11,6 @@ from incident_commander.core.base import JsonObject
 from ..schemas import inline_schema_references
 from .citations import Section
 from .sizing import MAX_TOOL_RESULT_BYTES
-
-F = TypeVar("F", bound=BaseModel)
 
 
 class ToolError(Exception):
@@ -45,7 +43,9 @@ class Tool:
     is_confidential: bool = False
 
     @classmethod
-    def of(cls, name: str, form: type[F], run: Callable[[F], Awaitable[Section]], *, is_external: bool = False) -> Self:
+    def of[F: BaseModel](
+        cls, name: str, form: type[F], run: Callable[[F], Awaitable[Section]], *, is_external: bool = False
+    ) -> Self:
         """Create a tool whose arguments are the fields of `form`, and whose description is the docstring of `form`."""
 
         async def validated(arguments: JsonObject) -> Section:

@@ -91,7 +91,7 @@ class Embedding:
             sent=lambda: len(sent),
         )
 
-    def _reply(self, answers: "Sequence[EmbeddingResponse]", read: Callable[[], Vectors]) -> Reply[Vectors]:
+    def _reply(self, answers: Sequence[EmbeddingResponse], read: Callable[[], Vectors]) -> Reply[Vectors]:
         tokens = sum(_read_token_count(answer) for answer in answers)
         return Reply(
             read=read,
@@ -100,7 +100,7 @@ class Embedding:
             request_id=" ".join(answer.request_id for answer in answers),
         )
 
-    def _vectors(self, answers: "Sequence[EmbeddingResponse]") -> Vectors:
+    def _vectors(self, answers: Sequence[EmbeddingResponse]) -> Vectors:
         rows = [_vector(answer, self._dimensions) for answer in answers]
         return Vectors(f"{TITAN}/{self._dimensions}", np.array(rows, dtype=np.float64))
 

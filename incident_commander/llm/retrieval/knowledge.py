@@ -1,7 +1,6 @@
 """Searches documents: in a Bedrock knowledge base, in Amazon Q Business, or locally in runbooks and past incidents."""
 
 from collections.abc import Callable, Sequence
-from typing import TypeVar
 
 from pydantic import AliasPath, Field, JsonValue
 
@@ -12,8 +11,6 @@ from incident_commander.core.llm.requests import Asked, Knowledge, MeteredAnswer
 from ..masking import Masks
 from ..reasoner import CandidateCall, Reasoner, Reply, UnusableAnswer
 from .library import Documents, rank_passages
-
-T = TypeVar("T")
 
 MAX_QUERY_LENGTH = 1_000
 """The maximum length of a search query in characters. It is enough for a question, but not for a report."""
@@ -34,7 +31,7 @@ class KnowledgeBaseSearch:
         self._id = id
         self._configuration = "vectorSearchConfiguration"
 
-    async def send(self, aws: Aws, query: str, limit: int) -> "_Retrieved":
+    async def send(self, aws: Aws, query: str, limit: int) -> _Retrieved:
         """Return AWS's response to a query. Raises AwsError."""
         configuration = self._configuration
         request = {
@@ -75,7 +72,7 @@ class KnowledgeBase:
 
         return await self._reasoner.ask("retrieve", asked, self.candidates(query, limit, lambda found: found), local)
 
-    def candidates(
+    def candidates[T](
         self, query: str, limit: int, read: Callable[[tuple[Passage, ...]], T]
     ) -> tuple[CandidateCall[T], ...]:
         """Return the call to the knowledge base, if one is configured."""

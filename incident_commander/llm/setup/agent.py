@@ -65,7 +65,7 @@ class DiagnosisAgent:
             IC_DIAGNOSIS_AGENT_ALIAS=alias,
         )
 
-    async def _get(self, id: str) -> "_Agent":
+    async def _get(self, id: str) -> _Agent:
         return (await self.aws.read(_Got, _VIA, "GetAgent", {"agentId": id})).agent
 
     async def _status(self, id: str) -> str:

@@ -66,7 +66,7 @@ class DirectUpload:
     def _build_id(self, document: KnowledgeArticle) -> str:
         return f"{self.folder}/{hashlib.sha256(document.text.encode()).hexdigest()[:12]}/{document.name}"
 
-    async def _send(self, operation: str, key: str, items: Sequence[object]) -> "list[_Document]":
+    async def _send(self, operation: str, key: str, items: Sequence[object]) -> list[_Document]:
         """Send items in batches, and return the documents that AWS refused."""
         refused = []
         for start in range(0, len(items), MAX_BATCH_DOCUMENTS):

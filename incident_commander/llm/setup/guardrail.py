@@ -50,7 +50,7 @@ class GuardrailSetup:
     def _step(self, state: StepState, detail: str, id: str, version: str) -> SetupStep:
         return build_setup_step(self, state, f"{detail}, version {version}", IC_AI_GUARDRAIL=f"{id}:{version}")
 
-    async def _find(self) -> "_Summary | None":
+    async def _find(self) -> _Summary | None:
         listed = await self.aws.read_all(_Summaries, "bedrock", "ListGuardrails", {})
         return next((each for each in listed.guardrails if each.name == self.wanted.guardrail.name), None)
 

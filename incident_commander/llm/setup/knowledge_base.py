@@ -66,7 +66,7 @@ class KnowledgeBaseSetup:
         settings = {"IC_KNOWLEDGE_BASE_ID": base.id, "IC_KNOWLEDGE_SOURCE_ID": source.id}
         return step.updated({"settings": settings, "state": "made" if is_new and step.state == "there" else step.state})
 
-    async def _find(self, operation: str, request: dict[str, str]) -> "_Resource | None":
+    async def _find(self, operation: str, request: dict[str, str]) -> _Resource | None:
         listed = await self.aws.read_all(_Resources, _VIA, operation, request)
         return next((resource for resource in listed.resources if resource.name == self.wanted.knowledge.name), None)
 
@@ -96,7 +96,7 @@ class KnowledgeBaseSetup:
         request["AssumeRolePolicyDocument"] = json.dumps({"Version": "2012-10-17", "Statement": [trust]})
         return (await self.aws.write_and_read(_Role, "iam", "CreateRole", request)).arn
 
-    async def _create_base(self, role: str, attempt: int = 1) -> "_Resource":
+    async def _create_base(self, role: str, attempt: int = 1) -> _Resource:
         request = {
             "name": self.wanted.knowledge.name,
             "description": self.wanted.knowledge.description,
@@ -116,7 +116,7 @@ class KnowledgeBaseSetup:
         await self.pause()
         return await self._create_base(role, attempt + 1)
 
-    async def _create_source(self, base_id: str) -> "_Resource":
+    async def _create_source(self, base_id: str) -> _Resource:
         request = {
             "knowledgeBaseId": base_id,
             "name": self.wanted.knowledge.name,

@@ -49,7 +49,7 @@ class KnowledgeSource:
         detail = f"nothing can be uploaded to the knowledge base {self.id}, because it has no S3 or custom data source"
         return self._step("cannot", detail)
 
-    async def _upload_or_explain(self, source: "_Source", *, apply: bool) -> SetupStep:
+    async def _upload_or_explain(self, source: _Source, *, apply: bool) -> SetupStep:
         try:
             return await self._upload_to_s3(source, apply=apply)
         except Denied as error:
@@ -61,7 +61,7 @@ class KnowledgeSource:
             )
             return self._step("failed", str(error)).updated({"statement": statement})
 
-    async def _upload_to_s3(self, source: "_Source", *, apply: bool) -> SetupStep:
+    async def _upload_to_s3(self, source: _Source, *, apply: bool) -> SetupStep:
         there = await self._there(source)
         news = await self._news(source, there)
         names = sorted(key.removeprefix(source.prefix) for key in there)
@@ -84,7 +84,7 @@ class KnowledgeSource:
         settings = {"IC_KNOWLEDGE_BASE_ID": self.id} if state in ("there", "made") else {}
         return build_setup_step(self, state, detail, **settings)
 
-    async def _list_sources(self) -> "list[_DataSource]":
+    async def _list_sources(self) -> list[_DataSource]:
         listed = await self.aws.read_all(_Sources, _VIA, "ListDataSources", {"knowledgeBaseId": self.id})
         sources = []
         for summary in listed.data_source_summaries:
@@ -92,13 +92,13 @@ class KnowledgeSource:
             sources.append((await self.aws.read(_Described, _VIA, "GetDataSource", asked)).data_source)
         return sources
 
-    async def _there(self, source: "_Source") -> "dict[str, _Listed]":
+    async def _there(self, source: _Source) -> dict[str, _Listed]:
         """Return the objects in the source's folder, by key."""
         asked = {"Bucket": source.bucket, "Prefix": source.prefix}
         listed = await self.aws.read_all(_Objects, "s3", "ListObjectsV2", asked)
         return {each.key: each for each in listed.contents}
 
-    async def _waiting(self, source: "_Source", there: "dict[str, _Listed]") -> bool:
+    async def _waiting(self, source: _Source, there: dict[str, _Listed]) -> bool:
         """Return whether any uploaded object is still awaiting ingestion."""
         last = await self._last_job(source)
         if last is None or last.status in ("FAILED", "STOPPED"):
@@ -106,13 +106,13 @@ class KnowledgeSource:
         # S3 has times in whole seconds, so an upload in the second of the job's start counts as not ingested.
         return max(each.last_modified for each in there.values()) >= last.started_at.replace(microsecond=0)
 
-    async def _last_job(self, source: "_Source") -> "_JobSummary | None":
+    async def _last_job(self, source: _Source) -> _JobSummary | None:
         asked = {"knowledgeBaseId": self.id, "dataSourceId": source.id, "maxResults": 1}
         newest_first = {"attribute": "STARTED_AT", "order": "DESCENDING"}
         jobs = await self.aws.read(_Jobs, _VIA, "ListIngestionJobs", {**asked, "sortBy": newest_first})
         return jobs.ingestion_job_summaries[0] if jobs.ingestion_job_summaries else None
 
-    async def _news(self, source: "_Source", there: "dict[str, _Listed]") -> list[KnowledgeArticle]:
+    async def _news(self, source: _Source, there: dict[str, _Listed]) -> list[KnowledgeArticle]:
         async def is_new(each: KnowledgeArticle) -> bool:
             key, content = source.key(each.name), each.text.encode()
             if key not in there or there[key].size != len(content):
@@ -123,7 +123,7 @@ class KnowledgeSource:
         new = await asyncio.gather(*(is_new(each) for each in self.documents))
         return [each for each, is_it in zip(self.documents, new, strict=True) if is_it]
 
-    async def _ingest(self, source: "_Source") -> str:
+    async def _ingest(self, source: _Source) -> str:
         asked = {"knowledgeBaseId": self.id, "dataSourceId": source.id}
         last = await self._last_job(source)
         after = {**asked, "after": last.ingestion_job_id if last is not None else ""}

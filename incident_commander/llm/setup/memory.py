@@ -38,7 +38,7 @@ class MemorySetup:
         settings = {"IC_AGENTCORE_MEMORY_ID": memory.id, "IC_AGENTCORE_NAMESPACE": self.wanted.memory.namespace}
         return build_setup_step(self, "there" if found and is_ready else "made", f"the memory {memory.id}", **settings)
 
-    async def _find(self) -> "_Memory | None":
+    async def _find(self) -> _Memory | None:
         listed = await self.aws.read_all(_Summaries, _VIA, "ListMemories", {})
         # The list has no names, but a memory's ID is its name, a hyphen and ten characters.
         own = (memory for memory in listed.memories if memory.id.rpartition("-")[0] == self.wanted.memory.name)
@@ -48,7 +48,7 @@ class MemorySetup:
         memory = await self._find()
         return memory.status if memory else "CREATING"  # A new memory may not be listed yet.
 
-    async def _make(self) -> "_Memory":
+    async def _make(self) -> _Memory:
         wanted = self.wanted.memory
         strategy = {"name": f"{wanted.name}_facts", "namespaceTemplates": [wanted.namespace]}
         request: dict[str, object] = {

@@ -294,9 +294,10 @@ def _made(url: str, parameters: str = "") -> Apprise:
     made = Apprise(asset=AppriseAsset(service_timeout=0, async_mode=False))
     if made.add(f"{url}{'&' if '?' in url else '?'}{parameters}" if parameters else url):
         plugin = made[0]
-        instrument_apprise_plugin(plugin)
         # In spite of its name this is the pause between two messages, by default 5.5 s.
-        plugin.request_rate_per_sec = min(plugin.request_rate_per_sec, _MAX_PAUSE_SECONDS)
+        pause = min(plugin.request_rate_per_sec, _MAX_PAUSE_SECONDS)
+        instrument_apprise_plugin(plugin)
+        plugin.request_rate_per_sec = pause
         # By default it gives up after 4 s, and a slow receiver would get the same page again and again.
         plugin.socket_read_timeout = max(plugin.socket_read_timeout, TIMEOUT_SECONDS + 1)
         # These URL options would hide a failure, bypass the pause of a failing channel, and cut links.

@@ -31,8 +31,8 @@ _MAX_BYTES_BY_SERVICE = {NotifyNtfy: 4095, NotifyWeComBot: 2048, NotifyWeChat: 2
 
 ntfy treats 4,096 bytes as an attachment. Teams accepts 28 KB of JSON, in which text can take three times its bytes.
 """
-_NTFY_JSON_OVERHEAD = 100
-"""The bytes that the topic and the field names take in a request to ntfy."""
+_NTFY_MAX_JSON_BYTES = 7900
+"""What the title and the body may take of a request to ntfy, which accepts about 8 KB of JSON."""
 LINK = re.compile(r"(https?://(?:[^\s<>\]]|\](?!\())+)")
 """A web address. It ends where HTML or a Markdown link would begin."""
 COMMAND = "Command: "
@@ -158,8 +158,7 @@ def _short_text(message: Message, service: NotifyBase) -> str:
 
 def _has_room(service: NotifyBase, title: str, body: str) -> bool:
     if isinstance(service, NotifyNtfy):
-        # Apprise turns a longer request into an attachment.
-        if len(json.dumps([title, body])) + _NTFY_JSON_OVERHEAD > service.ntfy_json_upstream_size_limit:
+        if len(json.dumps([title, body])) > _NTFY_MAX_JSON_BYTES:
             return False
     elif not service.title_maxlen or service.overflow_amalgamate_title:
         body = f"# {title}\n{body}"  # the title counts towards the limit of the body

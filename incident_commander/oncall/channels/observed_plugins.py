@@ -39,7 +39,9 @@ def _observed_class(original: type) -> type:
         return _AnyProtocol
     bases = [_observed_class(each) for each in original.__bases__ if NotifyBase in each.__mro__]
     copies = {name: copy for name, member in vars(original).items() if (copy := _observed_member(member))}
-    return type(original.__name__, (original, *bases), {"__module__": original.__module__, **copies})
+    # Some plugins compute their pause in a read-only property, which would keep a channel from setting it.
+    attributes = {"__module__": original.__module__, **copies, "request_rate_per_sec": 0.0}
+    return type(original.__name__, (original, *bases), attributes)
 
 
 def _observed_member(member: object) -> FunctionType | property | None:

@@ -5,7 +5,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Protocol, TypeVar
+from typing import Protocol
 from urllib.parse import urlsplit
 
 import httpx
@@ -30,8 +30,6 @@ _JIRA_FIELDS = ("project", "issuetype", "summary", "description", "reporter")
 """The fields that are filled in on a new Jira issue. Jira sets the reporter itself."""
 _ENTERED_FIELDS = frozenset(("label", "labels", "assignee", "assignees"))
 """The fields whose values a person enters for one issue, so that no setting is to blame for them."""
-
-M = TypeVar("M", bound=BaseModel)
 
 
 class TrackerError(Exception):
@@ -265,7 +263,7 @@ class _Api:
                 raise TrackerError(f"{self.name} did not answer ({failure})") from None
             raise TrackerRefused(f"{self.name} could not be reached ({failure}); check its URL") from None
 
-    def read(self, model: type[M], answer: httpx.Response) -> M:
+    def read[M: BaseModel](self, model: type[M], answer: httpx.Response) -> M:
         answered = f"{self.name} answered {answer.status_code}"
         if answer.is_server_error:
             raise TrackerError(answered)

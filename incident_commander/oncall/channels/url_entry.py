@@ -34,7 +34,7 @@ def validate_channel_url(written: str) -> tuple[str, str]:
         url = convert_webhook_address(url)
         scheme = urlsplit(url).scheme
         parsed = None if scheme in _LOCAL_SCHEMES else url_to_dict(url)  # type: ignore[no-untyped-call]
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         raise NotSaved(_UNSUPPORTED) from None
     if scheme in _LOCAL_SCHEMES or any(_FILE_PARAMETER.match(key.lower()) for key in (parsed or {}).get("qsd", ())):
         raise NotSaved("This URL would use files or programs of the server, so it can only be set in IC_NOTIFY_URLS.")

@@ -95,7 +95,7 @@ class ConditionFactory:
         self._by_label = group_by(self.matchers, lambda matcher: matcher.label)
         self._holding = lru_cache(maxsize=4096)(self._evaluate)
 
-    def serves(self, other: "ConditionFactory") -> bool:
+    def serves(self, other: ConditionFactory) -> bool:
         """Return whether these conditions are at least as specific as the other ones."""
         return self.matchers >= other.matchers
 

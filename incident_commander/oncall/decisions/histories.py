@@ -157,7 +157,7 @@ async def _read(unit: Unit, incident_id: IncidentId, last: int, conditions: Cond
 def _fold(history: PagingHistory, fact: PagingEvent) -> bool:
     try:
         return history.add(fact)
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         # One event that cannot be understood must not end the paging of its incident.
         log.exception("incident=<%s>, sequence=<%s> | paging skips an event", fact.incident_id, fact.sequence)
         return True

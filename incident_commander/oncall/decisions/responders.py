@@ -24,7 +24,7 @@ class AskedResponders:
     recipients: tuple[Recipient, ...]
 
     @classmethod
-    def of(cls, request: ResponderRequest, routing: Routing) -> "AskedResponders":
+    def of(cls, request: ResponderRequest, routing: Routing) -> AskedResponders:
         """Look up a request's recipients in the current routes."""
         recipients = (routing.by_name.get(name) or routing.directory.unlisted.get(name) for name in request.recipients)
         return cls(

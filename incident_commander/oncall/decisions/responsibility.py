@@ -24,7 +24,7 @@ class Scope(Value):
         """Return whether the alerts of a service that follow the route with this key belong to this part."""
         return route in self.routes or service in self.services
 
-    def without(self, other: "Scope") -> "Scope | None":
+    def without(self, other: Scope) -> Scope | None:
         """Return what is left of this part without the other one, or None if nothing is left."""
         routes = tuple(route for route in self.routes if route not in other.routes)
         services = tuple(service for service in self.services if service not in other.services)
@@ -81,7 +81,7 @@ class Assignment:
         """The part for which earlier acknowledgements and handovers end, or None if they all do."""
         return None if self.is_whole else self.scope
 
-    def without(self, acknowledged: Scope) -> "Assignment | None":
+    def without(self, acknowledged: Scope) -> Assignment | None:
         """Return the handover of what has not been acknowledged, or None if nothing is left."""
         if self.scope is None:
             return self

@@ -215,7 +215,7 @@ def _chain_of(
     began_at = min([routed.lead.began_at, *(own.first_at for own in receipts.values() if own.first_at)])
     times = list_receipt_times(receipts)
     chain = replace(chain, options=routed.route.step_options, alert_times=times, began_at=began_at)
-    if routed.is_urgent and (running is not None or not receipts.keys().isdisjoint(plan.paged_alerts)):
+    if routed.is_urgent and (running is not None or not plan.paged_alerts.keys().isdisjoint(receipts)):
         # An outage that has paged somebody must not go quiet again, even if its route or its incident has changed.
         chain = remove_step_holds(chain, range(chain.first_index + 1))
     return remove_step_holds(chain, [index + 1 for index in chain.vacant_steps])

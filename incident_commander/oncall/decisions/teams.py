@@ -38,7 +38,7 @@ class Share:
     answers: tuple[tuple[str, str], ...] = ()
     only_answers: bool = False
 
-    def take_over(self) -> "Share":
+    def take_over(self) -> Share:
         """Return this part for a person who has chosen to take it, even if they were only added as a responder."""
         return replace(self, only_answers=False)
 
@@ -70,12 +70,12 @@ class Responder:
         return self.uses_token and not self.channels
 
     @classmethod
-    def person(cls, routing: Routing, name: str, services: Collection[str] | None = None) -> "Responder":
+    def person(cls, routing: Routing, name: str, services: Collection[str] | None = None) -> Responder:
         """Return the responder for a person, who may or may not be in the routes file."""
         return cls(name, routing.channels_of(name), services)
 
     @classmethod
-    def recognise_person(cls, routing: Routing, name: str, *aliases: str) -> "Responder":
+    def recognise_person(cls, routing: Routing, name: str, *aliases: str) -> Responder:
         """Return the responder for a person who has not signed in. If they have an account, its role applies.
 
         Raises:

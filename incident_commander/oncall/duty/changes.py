@@ -55,7 +55,7 @@ class ShiftComparison:
     @classmethod
     def of(
         cls, before: Routing, after: Routing, now: datetime, period: Override | Absence | None = None
-    ) -> "ShiftComparison":
+    ) -> ShiftComparison:
         """Compare the coming eight weeks, or else the rest of the period of an override or an absence."""
         start, end = (max(now, period.starts_at), period.ends_at) if period else (now, now + COMPARED)
         return cls(*(OnCallOutlook(each, now, start, end, is_open=period is None) for each in (before, after)))

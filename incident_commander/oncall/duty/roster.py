@@ -122,14 +122,14 @@ class OnCall:
         self._aliases = {person: each.names for person, each in people.items()}
         self._keep_unchanged(known)
 
-    def snapshot(self) -> "OnCall":
+    def snapshot(self) -> OnCall:
         """Return a copy that later changes do not affect, so that it can be used in another thread."""
         other = copy.copy(self)
         other.troubles, other._tried, other._prepared = dict(self.troubles), set(self._tried), None
         other._readings, other._matched, other._turns = dict(self._readings), dict(self._matched), dict(self._turns)
         return other
 
-    def without_schedules(self) -> "OnCall":
+    def without_schedules(self) -> OnCall:
         """Return a separate instance with the same overrides, absences and stored copies of calendars."""
         other = OnCall({}, {}, self._folder, *self._pagerduty)
         other.set_overrides(self.overrides)
@@ -191,7 +191,7 @@ class OnCall:
             name for name in self.schedules if name in overridden or not people.isdisjoint(self.members(name, start))
         ]
 
-    def differs_from(self, other: "OnCall", schedule: str) -> bool:
+    def differs_from(self, other: OnCall, schedule: str) -> bool:
         """Return whether a schedule can have different shifts in the other instance, or is missing from either."""
         own, theirs = self.schedules.get(schedule), other.schedules.get(schedule)
         if own is None or (own is not theirs and own != theirs):
@@ -365,7 +365,7 @@ class OnCall:
             self._readings[name] = load_copy(self._folder, name, schedule) if schedule.is_external else None
         return self._readings[name]
 
-    def _keep_unchanged(self, known: "OnCall") -> None:
+    def _keep_unchanged(self, known: OnCall) -> None:
         """Apply a change, and keep what `known` has computed for the schedules that the change does not affect."""
         self._override_covers, self._stand_ins = {}, StandIns.of(self.away, self.people)
         for each in (each for each in self.overrides if each.person in self.people):

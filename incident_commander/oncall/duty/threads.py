@@ -2,15 +2,12 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import TypeVar
 from weakref import WeakKeyDictionary
-
-T = TypeVar("T")
 
 _LOCKS: WeakKeyDictionary[asyncio.AbstractEventLoop, dict[bool, asyncio.Lock]] = WeakKeyDictionary()
 
 
-async def compute_in_thread(work: Callable[[], T], *, for_viewer: bool = False) -> T:
+async def compute_in_thread[T](work: Callable[[], T], *, for_viewer: bool = False) -> T:
     """Return the result of `work`, which runs in a thread and must use only snapshots of the routes and schedules.
 
     Computations run one at a time, because each further thread would slow the event loop down. Those for viewers have

@@ -4,7 +4,7 @@ import asyncio
 import json
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import httpx
 from pydantic import BaseModel, ValidationError
@@ -30,7 +30,6 @@ RATE_LIMIT_WAIT_SECONDS = 5.0
 """The wait after a rate limit whose response does not say how long to wait."""
 _WAIT_HEADERS = ("Retry-After", "RateLimit-Reset", "X-RateLimit-Period-In-Sec")
 
-M = TypeVar("M", bound=BaseModel)
 Parameters = Mapping[str, str | int | Sequence[str]]
 Waiting = Callable[[], AbstractContextManager[None]]
 """Returns a context in which a request waits for a rate limit."""
@@ -83,7 +82,7 @@ class Client:
         """Return whether the Authorization header begins with a prefix, which identifies the kind of key."""
         return str(self._http.headers.get("Authorization", "")).startswith(prefix)
 
-    async def get(
+    async def get[M: BaseModel](
         self,
         shape: type[M],
         address: str,
@@ -106,7 +105,7 @@ class Client:
         except ValidationError as error:
             field = ".".join(map(str, error.errors()[0]["loc"]))
             problem = f"an unexpected value for {field or 'its content'}"
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             problem = "something other than JSON"
         advice = f"check that this is the address of the {self._title} API"
         raise PartUnreadable(f"{url.path} returned {problem}; {advice}", f"the answer had {problem}")

@@ -113,7 +113,7 @@ class ImportedRotation(Value):
     time_zone: str
     windows: tuple[WeeklyWindow, ...] = ()
     skips_uncovered_days: bool = False
-    alternatives: tuple["ImportedRotation", ...] = ()
+    alternatives: tuple[ImportedRotation, ...] = ()
 
 
 class ImportedOverride(Value):

@@ -67,7 +67,7 @@ class Imported(Value):
         pending = [each for each in self.overrides if each.ends_at > now]
         return [*ended, *pending, *(each for each in stored if not is_imported(each))]
 
-    def changes_since(self, before: "Imported", now: datetime) -> list[tuple[str, str]]:
+    def changes_since(self, before: Imported, now: datetime) -> list[tuple[str, str]]:
         """List the differences, such as `("added", "3 imported overrides")`."""
         old, new = ({one.id: one for one in each.overrides if one.ends_at > now} for each in (before, self))
         overrides = list(_changes("imported override", old, new))

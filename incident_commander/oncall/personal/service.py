@@ -7,7 +7,6 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
-from typing import TypeVar
 from urllib.parse import urlsplit
 
 from incident_commander.core.access.accounts import record_access_change
@@ -39,7 +38,6 @@ MAX_PERSONAL_CHANNELS = 10
 """The limit on the personal channels of one account."""
 MAX_NAME_LENGTH = 40
 
-E = TypeVar("E", bound=Entry)
 log = logging.getLogger(__name__)
 
 
@@ -331,7 +329,7 @@ def _working(entries: Iterable[Entry]) -> tuple[Device | PersonalAddress, ...]:
     return tuple(each for each in entries if not isinstance(each, ExpiredDevice))
 
 
-def _entry(entries: Iterable[E], entry_id: str) -> E:
+def _entry[E: Entry](entries: Iterable[E], entry_id: str) -> E:
     if (found := next((each for each in entries if each.id == entry_id), None)) is None:
         raise BadChannel("you no longer have this channel; reload the page")
     return found

@@ -34,7 +34,7 @@ class Mistakes:
         self._unit, self._key, self._now, self._recent = unit, key, now, recent
 
     @classmethod
-    async def of(cls, unit: Unit, sender: str, now: datetime) -> "Mistakes":
+    async def of(cls, unit: Unit, sender: str, now: datetime) -> Mistakes:
         """Read the mistakes of a sender, which is identified by a keyed hash of its number."""
         key = _MISTAKES.of(sender)
         stored = await unit.values.get(key)

@@ -79,7 +79,7 @@ class Recipient:
     urgent_contacts: tuple[Contact, ...] = field(default=(), compare=False)
     needs_number: tuple[Method, ...] = field(default=(), compare=False)
 
-    def select_rules(self, *, urgent: bool) -> "Recipient":
+    def select_rules(self, *, urgent: bool) -> Recipient:
         """Return the recipient with only their urgent or their ordinary contacts. A second call changes nothing."""
         if not self.urgent_contacts:
             return self
@@ -178,7 +178,7 @@ class Directory:
         self,
         file: RoutingFile | None = None,
         accounts: Iterable[PagingAccount] = (),
-        earlier: Iterable["Directory"] = (),
+        earlier: Iterable[Directory] = (),
         senders: Senders = NO_SENDERS,
     ) -> None:
         self._senders = senders

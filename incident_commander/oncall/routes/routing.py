@@ -159,14 +159,14 @@ class Routing:
         if self.on_call is not None:
             self.on_call.configure(file.schedules if file else {}, file.people if file else {})
 
-    def draft(self, file: RoutingFile | None) -> "Routing":
+    def draft(self, file: RoutingFile | None) -> Routing:
         """Return a copy that uses other routes, to show whom they would page. Raises BadChannel."""
         draft = copy.copy(self)
         draft.on_call = self.on_call and self.on_call.without_schedules()
         draft.switch_to(file)
         return draft
 
-    def for_incident(self, incident: Incident) -> "Routing":
+    def for_incident(self, incident: Incident) -> Routing:
         """Return the routing of an incident. That of a self-test knows only the channels of whoever started it."""
         if incident.self_test is None or self._is_for_self_test:
             return self

@@ -35,7 +35,7 @@ def load_copy(folder: Path, name: str, schedule: Schedule) -> CalendarShifts | N
     """Return the last valid copy of a calendar, or None if there is no copy from the schedule's current URL."""
     try:
         stored = _STORED.validate_json(_path(folder, name).read_bytes())
-    except (OSError, ValidationError):
+    except OSError, ValidationError:
         return None
     if isinstance(stored, _Copy):
         return stored.reading if stored.source == hash_schedule_source(schedule) else None

@@ -97,6 +97,6 @@ def _decode_calendar(raw: bytes, charset: str | None) -> str:
     for encoding in ("utf-8", charset or "cp1252"):
         try:
             return joined.decode(encoding)
-        except (UnicodeError, LookupError):
+        except UnicodeError, LookupError:
             continue
     return joined.decode("cp1252", "replace")

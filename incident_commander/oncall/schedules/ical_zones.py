@@ -107,6 +107,6 @@ def _register_time_zone(zone: CalendarComponent) -> str | None:
     try:
         text = CalendarComponent([CalendarProperty("TZID", "", name), *rules.lines]).text("VTIMEZONE")
         icalendar.Calendar.from_ical(f"BEGIN:VCALENDAR\r\n{text}END:VCALENDAR\r\n")
-    except (ValueError, KeyError, IndexError, AttributeError, TypeError, AssertionError):
+    except ValueError, KeyError, IndexError, AttributeError, TypeError, AssertionError:
         return None
     return name if tzp.timezone(name) else None

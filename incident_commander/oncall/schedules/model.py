@@ -26,7 +26,7 @@ _URL = re.compile(r"(webcals?|https)://\S+|http://([^\s/?#@]+@)?(127\.0\.0\.1|lo
 def _zone(name: str) -> str:
     try:
         ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         raise ValueError(f"{name!r} is not a known time zone; use a name such as 'Europe/Berlin' or 'UTC'") from None
     return name
 

@@ -35,7 +35,7 @@ class StandIns:
     by_absent: dict[str, list[StandIn]]
 
     @classmethod
-    def of(cls, absences: Iterable[domain.Absence], people: Collection[str]) -> "StandIns":
+    def of(cls, absences: Iterable[domain.Absence], people: Collection[str]) -> StandIns:
         """Collect the stand-ins of these absences. A colleague who is no longer one of `people` covers nothing."""
         by_absent: dict[str, list[StandIn]] = {}
         for absence in absences:

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from itertools import groupby, pairwise
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,9 +53,6 @@ class _Period(Protocol):
     def end(self) -> datetime: ...
 
 
-P = TypeVar("P", bound=_Period)
-
-
 def compute_turns(
     covers: Iterable[OnCallCover], start: datetime, end: datetime, order: Sequence[str] | Mapping[str, int]
 ) -> tuple[Turn, ...]:
@@ -83,7 +80,7 @@ def clip_turns(turns: Iterable[Turn], start: datetime, end: datetime) -> tuple[T
     return tuple(replace(turn, start=max(turn.start, start), end=min(turn.end, end)) for turn in overlapping)
 
 
-def split_at_period_bounds(
+def split_at_period_bounds[P: _Period](
     periods: Iterable[P], start: datetime, end: datetime
 ) -> Iterator[tuple[datetime, datetime, list[P]]]:
     """Cut a time range wherever a period begins or ends, and yield each part with the periods that contain it."""

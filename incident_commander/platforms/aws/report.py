@@ -44,7 +44,7 @@ class ReportedDefect(Defect):
     is_dated: bool
 
     @classmethod
-    def of(cls, defect: DetectedDefect) -> "ReportedDefect":
+    def of(cls, defect: DetectedDefect) -> ReportedDefect:
         """Return the part of a detected defect that is reported."""
         return cls(**dict(defect.stored), is_dated=defect.is_dated)
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:  # Loading the actions loads the platform's client, which only
 
 
 class KubernetesFixes(PlatformFixes):
-    def list_actions(self) -> "dict[ActionName, KubernetesAction]":
+    def list_actions(self) -> dict[ActionName, KubernetesAction]:
         return cast("dict[ActionName, KubernetesAction]", load_platform_actions("kubernetes"))
 
     def owns_defect(self, defect: Defect) -> bool:
@@ -32,7 +32,7 @@ class KubernetesFixes(PlatformFixes):
         names = (name for name, action in self.list_actions().items() if action.cures(defect))
         return (*defect.cures, *(DefectFix(action=name, resource=defect.object) for name in names))
 
-    def list_present_actions(self, telemetry: Observations) -> "Iterable[KubernetesAction]":
+    def list_present_actions(self, telemetry: Observations) -> Iterable[KubernetesAction]:
         return self.list_actions().values() if telemetry.clusters else ()
 
     def list_represented(self, name: str, telemetry: Observations) -> Iterator[ServiceName]:

@@ -101,7 +101,7 @@ def _finish_model_only(*, is_saved: bool, is_new: bool) -> NoReturn:
 
 
 def _write_starter_files(
-    steps: "_Steps", added: Sequence[str], folder: Path, *, overwrite: bool, asks: bool
+    steps: _Steps, added: Sequence[str], folder: Path, *, overwrite: bool, asks: bool
 ) -> tuple[list[StarterFile], bool]:
     """Search for services, and return the files that were written and whether a failure left no service to list."""
     found = steps.discover()

@@ -8,7 +8,6 @@ import contextlib
 import getpass
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable
-from typing import TypeVar
 
 import typer
 
@@ -24,8 +23,6 @@ from incident_commander.core.store import (
 )
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 
-T = TypeVar("T")
-
 
 def is_interactive() -> bool:
     """Return whether a person at a terminal can answer questions."""
@@ -40,7 +37,7 @@ def confirm_changes(question: str) -> None:
         exit_with_message("Nothing was changed.")
 
 
-def run_on_database(what: str, work: Callable[[Database], Awaitable[T]], *, accept_newer_data: bool = False) -> T:
+def run_on_database[T](what: str, work: Callable[[Database], Awaitable[T]], *, accept_newer_data: bool = False) -> T:
     """Open the configured database and call `work` with it. If there is no database, print an error and exit with 2.
 
     Args:
@@ -100,7 +97,7 @@ def resolve_person_name(by: str) -> str:
         return by.strip()
     try:
         return f"{getpass.getuser()} at this machine"
-    except (KeyError, OSError):
+    except KeyError, OSError:
         exit_with_message("this user has no name to record; give one with --by")
 
 

@@ -1,7 +1,7 @@
 """`incident-commander people`: manages accounts. It needs write access to the database, and does not use a token."""
 
 from collections.abc import Awaitable, Callable
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import typer
 
@@ -25,7 +25,6 @@ from ..operating.saved_settings import read_saved_settings
 from .installed import is_interactive, resolve_person_name, run_on_database
 from .options import By
 
-T = TypeVar("T")
 Name = Annotated[str, typer.Argument(help="The person's name or email address.")]
 Roles = Annotated[list[str], typer.Argument(help="Roles such as viewer, responder:SERVICE, approver:@TEAM or admin.")]
 Yes = Annotated[bool, typer.Option("--yes", help="Skip the confirmation if the person would lose a channel.")]
@@ -101,7 +100,7 @@ def _warn(warning: str) -> None:
         typer.echo(f"Warning: {warning}", err=True)
 
 
-def _run(work: Callable[[Accounts], Awaitable[T]]) -> T:
+def _run[T](work: Callable[[Accounts], Awaitable[T]]) -> T:
     with exit_on_error(BadAccount, BadRole):
         return run_on_database(
             "the accounts cannot be read", lambda database: work(build_accounts(read_installed_settings(), database))

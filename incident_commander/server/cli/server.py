@@ -86,7 +86,7 @@ def serve(host: str, port: int, *, announces: bool = False, checks: bool = False
             sys.exit(parent_end.recv())
 
 
-def _start_worker(worker_end: Connection, parent_end: Connection, check: Callable[[], None] | None) -> "ASGIApp":
+def _start_worker(worker_end: Connection, parent_end: Connection, check: Callable[[], None] | None) -> ASGIApp:
     """Return a worker's application. The first arguments are the ends of a pipe between the parent and all workers."""
     _handle_worker_signals()
     parent_end.close()
@@ -151,7 +151,7 @@ def import_without_unused_extras() -> None:
                 del sys.modules[name]
 
 
-def _load_application(build_into: Path | None) -> "ASGIApp":
+def _load_application(build_into: Path | None) -> ASGIApp:
     from incident_commander.web.ui.hosting.pending import PendingPages
 
     # The build starts in the worker, because a process that is forked during a build would keep its lock.

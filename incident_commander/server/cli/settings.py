@@ -101,7 +101,7 @@ def format_settings_reference() -> str:
         row.variable: (f"`{row.variable}`", row.default and f"`{row.default}`", row.description)
         for row in _rows(Settings.model_construct())
     }
-    tables = {"What most teams need": [lines[variable] for variable in _COMMON]} | {name: [] for name in _SECTIONS}
+    tables = {"What most teams need": [lines[variable] for variable in _COMMON], **{name: [] for name in _SECTIONS}}
     for variable, line in lines.items():
         section = next(name for name in reversed(_SECTIONS) if re.match(f"IC_({_SECTIONS[name]})", variable))
         tables[section].append(line)

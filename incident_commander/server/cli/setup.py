@@ -84,7 +84,7 @@ def _format_steps(steps: Sequence[SetupStep]) -> list[str]:
     return lines
 
 
-def _format_outcome(result: "AiSetupResult", settings: Settings, *, apply: bool) -> list[str]:
+def _format_outcome(result: AiSetupResult, settings: Settings, *, apply: bool) -> list[str]:
     """Return the lines about the tests, the settings and the permissions."""
     lines = ["\nTests:", *(f"{row.state:8} {row.name}: {row.detail}" for row in result.tests)] if result.tests else []
     is_saved = apply and has_database(settings)
@@ -102,7 +102,7 @@ def _format_outcome(result: "AiSetupResult", settings: Settings, *, apply: bool)
 
 async def _set_up(
     settings: Settings, only: Sequence[str], agent_role: str, alarm_topic: str, *, apply: bool, show: bool
-) -> "AiSetupResult":
+) -> AiSetupResult:
     from incident_commander.core.aws.sdk import Aws
     from incident_commander.llm.setup import run_setup_steps
     from incident_commander.web.setup.aws_ai import AiSetupResult, AwsAiSetup

@@ -87,6 +87,6 @@ class Commander:
     scanner: RiskScanner
 
     @property
-    def executor(self) -> "JournalExecutor | RoutingExecutor | None":
+    def executor(self) -> JournalExecutor | RoutingExecutor | None:
         """The executor for the systems that are connected now, or None if no action can run on any."""
         return self.reloader.loaded.executor

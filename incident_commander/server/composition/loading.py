@@ -44,7 +44,7 @@ class LoadedSections:
     executor: JournalExecutor | RoutingExecutor | None
     environment: Environment
     names: Mapping[str, ServiceName]
-    queue_clients: "tuple[tuple[SqsQueue, Aws], ...]"
+    queue_clients: tuple[tuple[SqsQueue, Aws], ...]
     senders: tuple[Sender, ...]
 
 

@@ -23,9 +23,9 @@ class RecordedModel:
     """
 
     settings: Settings
-    answers: "RecordedAnswers"
+    answers: RecordedAnswers
 
-    def investigator(self, database: Database) -> "Investigator":
+    def investigator(self, database: Database) -> Investigator:
         """Create the investigator without calling the model."""
         from incident_commander.llm.answers_file import RecordedChat
         from incident_commander.llm.investigation.investigator import Investigator

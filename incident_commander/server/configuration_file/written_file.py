@@ -25,7 +25,7 @@ class WrittenFile:
     tables: dict[str, Content] = field(repr=False)
 
     @classmethod
-    def parse(cls, name: str, text: str) -> "WrittenFile":
+    def parse(cls, name: str, text: str) -> WrittenFile:
         """Parse the text of a file. Raises NotSaved if it is not TOML, or if it has an unknown table."""
         if len(raw := text.encode()) > MAX_TOML_BYTES:
             raise NotSaved(f"{name} has more than {MAX_TOML_BYTES:,} bytes. Split it, and apply each part.")

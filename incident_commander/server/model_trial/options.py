@@ -26,7 +26,7 @@ Replay = Annotated[
 @contextmanager
 def open_requested_trial(
     with_model: bool, even_if_confirmed: bool, record: Path | None, replay: Path | None
-) -> Iterator["ModelTrial | None"]:
+) -> Iterator[ModelTrial | None]:
     """Yield the model trial that the options specify, or None if no trial was requested.
 
     Exits with status 2 if the trial cannot start, and with status 1 if recorded answers were missing.

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Annotated, TypeVar, get_args
+from typing import Annotated, get_args
 
 from pydantic import BaseModel, BeforeValidator, JsonValue, ValidationError, model_validator
 
@@ -13,8 +13,6 @@ from incident_commander.core.diagnosis.findings import FaultKind
 from incident_commander.core.llm.investigation import Citation, Conclusion, Confidence, Outcome, Role, SuggestedCause
 from incident_commander.llm.investigation.briefing.overview import Overview
 from incident_commander.web.views.terminal.model_report import REQUESTS_DIFFER
-
-F = TypeVar("F", bound=BaseModel)
 
 _UNCHECKED = (
     f"{REQUESTS_DIFFER} This is the conclusion that the file stores. Its citations could not be checked against "
@@ -110,7 +108,7 @@ def extract_distinctive_words(text: str) -> set[str]:
     return set(re.findall(r"[a-z]{4,}", _OWN_WORDS.sub(" ", _PLACEHOLDER.sub(" ", text).lower())))
 
 
-def _valid(form: type[F], answers: Sequence[JsonValue]) -> Iterator[F]:
+def _valid[F: BaseModel](form: type[F], answers: Sequence[JsonValue]) -> Iterator[F]:
     for answer in answers:
         with suppress(ValidationError):  # It is the answer to another question, or it was rejected at the time.
             yield form.model_validate(answer)

@@ -55,7 +55,7 @@ class NoModel(Exception):
 @contextmanager
 def open_model_trial(
     record: Path | None, replay: Path | None, even_if_confirmed: bool, report: Callable[[str], None]
-) -> Iterator["ModelTrial"]:
+) -> Iterator[ModelTrial]:
     """Set up a trial with the configured model. If `replay` is given without `record`, the settings are not read.
 
     Raises:

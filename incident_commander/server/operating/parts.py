@@ -7,7 +7,7 @@ functions import late, because the AWS client and other libraries load slowly.
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import JsonValue
 
@@ -46,8 +46,6 @@ from incident_commander.web.setup.saved import (
 
 from .data_folder import require_writable
 
-T = TypeVar("T")
-
 
 def _select_setting_names(*prefixes: str, without: tuple[str, ...] = ()) -> tuple[str, ...]:
     return tuple(name for name in Settings.model_fields if name.startswith(prefixes) and name not in without)
@@ -75,7 +73,7 @@ def _set(**values: object) -> Callable[[Settings], Mapping[str, object]]:
     return lambda _: values
 
 
-def _keep_usable(entries: Iterable[T], check: Callable[[T], object]) -> list[T]:
+def _keep_usable[T](entries: Iterable[T], check: Callable[[T], object]) -> list[T]:
     """Return the entries of a list that pass a check, so that one wrong entry does not switch the others off."""
     return [entry for entry in entries if not explain_failure(partial(check, entry))]
 

@@ -5,7 +5,6 @@ import os
 import time
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from typing import TypeVar
 
 from pydantic import JsonValue
 
@@ -29,8 +28,6 @@ from .parts import ESSENTIAL, PARTS, URLS
 from .preflight import require_startable
 from .saved_settings import read_saved_settings
 
-T = TypeVar("T")
-
 RETRY_SECONDS = 2.0
 PORT_WAIT_SECONDS = 20
 """How long to wait for a port that is in use. The previous server may take almost this long to stop."""
@@ -49,7 +46,7 @@ def read_server_settings() -> tuple[Settings, dict[str, str]]:
     settings, invalid = read_with_essentials(None)
     try:
         applied = load_saved_variables(settings)
-    except (DatabaseUnusable, UnsupportedDatabase, KeyUnavailable):
+    except DatabaseUnusable, UnsupportedDatabase, KeyUnavailable:
         return settings, invalid  # `exit_if_settings_were_missed` checks again when the database can be read.
     return read_with_essentials(applied)
 
@@ -170,7 +167,7 @@ def _has_saved_routes(settings: Settings) -> bool:
     return _retry(lambda: read_value_document(settings.resolved_database_url(), SAVED_ROUTES)) is not None
 
 
-def _retry(work: Callable[[], T]) -> T:
+def _retry[T](work: Callable[[], T]) -> T:
     """Return the result of `work`, retrying it for as long as the key or the database is unavailable."""
     while True:
         try:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
-from typing import Literal, Self, TypeVar
+from typing import Literal, Self
 
 import numpy as np
 from pydantic import ConfigDict, Field, TypeAdapter, ValidationError, model_validator
@@ -121,7 +121,7 @@ class ExportedAlert(_Stored):
         return cls(**fields | {"series": alert.series and StoredSeries.of(alert.series)})
 
     def signal(self) -> AlertSignal:
-        return AlertSignal(**dict(self) | {"series": self.series and self.series.series()})
+        return AlertSignal(**dict(self, series=self.series and self.series.series()))
 
 
 class ReadingFile(_Stored):
@@ -160,9 +160,6 @@ class ReadingFile(_Stored):
             stored.get(each.name, each).updated({"kind": each.kind, "tier": each.tier}) for each in listed.services
         )
         return self.topology.updated({"services": tuple(services), "calls": listed.calls})
-
-
-Line = TypeVar("Line", bound=Value)
 
 
 def read_reading(path: Path, skipped: Skipped) -> Iterable[ReadingFile]:
@@ -209,7 +206,7 @@ def restore_log_record(fields: Fields, at: datetime, service: ServiceName) -> Lo
     return LogRecord(at, service, level, message, attributes, source, is_sampled=fields.get(SAMPLED) is True).masked()
 
 
-def read_valid_lines(path: Path, model: type[Line], skipped: Skipped) -> Iterator[Line]:
+def read_valid_lines[Line: Value](path: Path, model: type[Line], skipped: Skipped) -> Iterator[Line]:
     """Yield the lines of a file that fit a model, and count the others as skipped."""
     for entry in read_lines(path, skipped):
         try:

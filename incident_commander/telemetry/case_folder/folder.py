@@ -5,7 +5,6 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from operator import attrgetter, itemgetter
 from pathlib import Path
-from typing import TypeVar
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.diagnosis.findings import Impact
@@ -68,8 +67,6 @@ _DATA = (".json", ".ndjson", ".jsonl", ".csv", ".log", ".txt")
 _PERMISSIONS = "check its permissions"
 _LAG = timedelta(minutes=5)
 """The metrics still count as covering an alert that fired up to this long after the last sample."""
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,7 +152,7 @@ def find_standalone_dump(path: Path) -> list[Path]:
         if path.is_dir():
             return [] if (path / ALERT).exists() else find_dump_files(path)
         return [path] if path.exists() and path.name != ALERT else []
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []  # `read_case` says why it cannot be opened
 
 
@@ -182,7 +179,7 @@ class _Files:
         self._present = {name.removesuffix(COMPRESSED): name for name in sorted(_names(folder), reverse=True)}
         self.gaps: list[Gap] = []
 
-    def read(self, name: str, reader: Callable[[Path, Skipped], Iterable[T]]) -> tuple[T, ...]:
+    def read[T](self, name: str, reader: Callable[[Path, Skipped], Iterable[T]]) -> tuple[T, ...]:
         """Return the parsed content of a file, or an empty tuple if the file does not exist or is unusable."""
         if name not in self._present:
             return ()
@@ -265,7 +262,7 @@ def _names(folder: Path) -> Sequence[str]:
     ]
 
 
-def _near(items: Iterable[T], fired_at: datetime, at: Callable[[T], datetime], skipped: Skipped) -> tuple[T, ...]:
+def _near[T](items: Iterable[T], fired_at: datetime, at: Callable[[T], datetime], skipped: Skipped) -> tuple[T, ...]:
     """Return the items whose time is close enough to the alert, in time order, and count the others as skipped."""
     found = sorted(items, key=at)
     earliest, latest = fired_at - timedelta(days=DAYS_BEFORE), fired_at + timedelta(days=DAYS_AFTER)

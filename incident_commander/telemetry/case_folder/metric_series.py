@@ -3,7 +3,6 @@
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 import numpy as np
 import numpy.typing as npt
@@ -14,7 +13,6 @@ from incident_commander.core.telemetry import FloatArray, MetricSeries
 from .metric_rows import OF_INSTANCE, PlaceArray, Rows
 
 IntArray = npt.NDArray[np.int64]
-Name = TypeVar("Name", bound=str)
 
 _MAX_CELLS_PER_SAMPLE = 8
 """The threshold for building series with a [series, time] matrix instead of by sorting.
@@ -123,7 +121,7 @@ def _build_series_by_sorting(samples: Sequence[_Samples], times: FloatArray, nam
         yield names.series(series, times[at[begin:end]], values[begin:end])
 
 
-def _places(names: Sequence[Name], known: dict[Name, int]) -> PlaceArray:
+def _places[Name: str](names: Sequence[Name], known: dict[Name, int]) -> PlaceArray:
     """Return the index of each name in `known`, adding the names that are new."""
     return np.array([known.setdefault(name, len(known)) for name in names], dtype=np.int32)
 

@@ -115,7 +115,7 @@ class DatadogClient(RateLimitedApi):
             ),
         )
 
-    async def logs(self, query: str, start: int, end: int, limit: int, cursor: str = "") -> "LogPage":
+    async def logs(self, query: str, start: int, end: int, limit: int, cursor: str = "") -> LogPage:
         """Return one page of the log events that match a query, newest first.
 
         Args:

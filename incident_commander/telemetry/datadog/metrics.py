@@ -53,7 +53,7 @@ class QuerySpan:
     step: int
 
     @classmethod
-    def of(cls, window: Window, now: float) -> "QuerySpan":
+    def of(cls, window: Window, now: float) -> QuerySpan:
         """Return the span to query for a window. Its last interval is complete and ends inside the window."""
         step = next((each for each in _STEPS if window.seconds / each <= MAX_POINTS), _STEPS[-1])
         start = math.floor(window.start.timestamp() / step) * step

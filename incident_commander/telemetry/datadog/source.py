@@ -5,7 +5,6 @@ import time
 from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
-from typing import TypeVar
 
 from incident_commander.core.diagnosis.risk import Capacities, Capacity
 from incident_commander.core.files.file_copy import FileSource
@@ -22,8 +21,6 @@ from .client import DatadogClient, ScanClient
 from .logs import DatadogLogs
 from .metrics import DatadogMetrics
 from .readings import load_readings
-
-T = TypeVar("T")
 
 _SITE = re.compile(r"^(?:https?://)?(?:app\.|api\.)?([a-z0-9-]+(?:\.[a-z0-9-]+)+)/?$")
 _ENV = re.compile(r"^[\w./:-]+$")
@@ -128,7 +125,7 @@ class DatadogSource(HttpSource):
         found = f"queries for {format_count(len(services), 'service')} returned {format_count(len(metrics), 'metric')}"
         return self._last.note("ok", f"{found}; logs can be read")
 
-    async def _noted(self, signal: Signal, reading: Awaitable[tuple[T, ...]]) -> tuple[T, ...]:
+    async def _noted[T](self, signal: Signal, reading: Awaitable[tuple[T, ...]]) -> tuple[T, ...]:
         self._down.discard(signal)
         try:
             found = await reading

@@ -59,7 +59,7 @@ def read_log_content(
     try:
         with _UNPACKERS[suffix](file) as stream:
             lost = unpacked.fill(stream)
-    except (EOFError, OSError, zlib.error, lzma.LZMAError):
+    except EOFError, OSError, zlib.error, lzma.LZMAError:
         lost = "it is truncated or damaged"
     return unpacked.log(), lost
 

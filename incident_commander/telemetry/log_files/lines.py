@@ -30,7 +30,7 @@ class ParsedLine(NamedTuple):
     stated: Level | None = None
     stamp: Timestamp | None = None
 
-    def apply_timestamp(self, stamp: Timestamp | None) -> "ParsedLine":
+    def apply_timestamp(self, stamp: Timestamp | None) -> ParsedLine:
         """Return this line with the time of a timestamp."""
         return self._replace(at=stamp.at if stamp else None, stamp=stamp)
 

@@ -29,14 +29,14 @@ class Log(NamedTuple):
     style: TimeStyle = USUAL_STYLE
     encoding: str = "utf-8"
 
-    def with_header(self) -> "Log":
+    def with_header(self) -> Log:
         """Return this log with the encoding, and unless it has a zone, the zone, that its beginning shows."""
         head = self.read(_BLOCK, 0)
         encoding = detect_log_encoding(head)
         zone = self.style.zone or find_header_zone(head.decode(encoding, "replace"))
         return self._replace(style=self.style._replace(zone=zone), encoding=encoding)
 
-    def after(self, first: int) -> "Log":
+    def after(self, first: int) -> Log:
         """Return the part of this log from an offset on."""
         return self._replace(read=lambda length, offset: self.read(length, first + offset), size=self.size - first)
 

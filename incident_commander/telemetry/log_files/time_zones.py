@@ -74,7 +74,7 @@ def find_named_zone(name: str) -> tzinfo | None:
     """Return the zone with a name such as Europe/Berlin, or None if there is no such zone."""
     try:
         return ZoneInfo(name) if name else None
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         return None
 
 

@@ -2,12 +2,9 @@
 
 import re
 from collections.abc import Iterable, Iterator
-from typing import TypeVar
 
 from .level_table import load_level_table
 from .text_levels import find_level_marker
-
-Stamp = TypeVar("Stamp")
 
 _POSTGRESQL_DETAILS = "|".join(load_level_table().details)
 CONTINUATION = re.compile(
@@ -36,7 +33,7 @@ def is_header_of(line: str, following: str) -> bool:
     return bool(level and find_level_marker(level[0]) and _JAVA_HEADER.search(line) and not find_level_marker(line))
 
 
-def join_header_lines(lines: Iterable[tuple[Stamp, str]]) -> Iterator[tuple[Stamp, str]]:
+def join_header_lines[Stamp](lines: Iterable[tuple[Stamp, str]]) -> Iterator[tuple[Stamp, str]]:
     """Yield consecutive lines of one program, and join each header to the message that follows it."""
     previous: tuple[Stamp, str] | None = None
     for stamp, line in lines:

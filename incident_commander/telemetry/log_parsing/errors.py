@@ -110,7 +110,7 @@ def _object_in(value: JsonValue) -> Fields | None:
         return None
     try:
         fields: Fields = json.loads(value)
-    except (ValueError, RecursionError):  # It only begins like JSON.
+    except ValueError, RecursionError:  # It only begins like JSON.
         return None
     return fields
 

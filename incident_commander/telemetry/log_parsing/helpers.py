@@ -10,13 +10,10 @@ from concurrent.futures import BrokenExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from incident_commander.core.ports import SourceUnavailable
 from incident_commander.core.telemetry import Gap
-
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
 
 MIN_LINES_FOR_PROCESS = 500
 """Fewer lines are parsed in a thread. They take a twentieth of a second, and starting a process takes most of one."""
@@ -24,7 +21,7 @@ MAX_LINES_WHILE_STARTING = 10_000
 """How many lines a thread parses while no helper is ready. They take about as long as the helper's start."""
 
 
-class _Result(Protocol[T_co]):
+class _Result[T_co](Protocol):
     @property
     def value(self) -> T_co: ...
 
@@ -32,9 +29,9 @@ class _Result(Protocol[T_co]):
 class ProcessPool(Protocol):
     """Processes that start when they are needed, and stop when they are idle."""
 
-    def run(self, function: Callable[[], T], /) -> Awaitable[_Result[T]]: ...
+    def run[T](self, function: Callable[[], T], /) -> Awaitable[_Result[T]]: ...
 
-    def bridge(self, call: Callable[[], T], module: str, /) -> Awaitable[_Result[T] | None]: ...
+    def bridge[T](self, call: Callable[[], T], module: str, /) -> Awaitable[_Result[T] | None]: ...
 
     def wake(self, module: str, /) -> None: ...
 
@@ -53,7 +50,7 @@ class LogHelper:
     subject: str
     processes: int
 
-    async def run(self, work: Callable[[], T], *, lines: int | None = None) -> T:
+    async def run[T](self, work: Callable[[], T], *, lines: int | None = None) -> T:
         """Return the result of a function that has no side effects. The function and its result must be picklable.
 
         Args:
@@ -74,7 +71,7 @@ class LogHelper:
             remedy = "check that the server has enough memory"
             raise SourceUnavailable(Gap(signal="logs", reason=reason, remedy=remedy)) from error
 
-    async def run_while_starting(self, work: Callable[[], T]) -> T | None:
+    async def run_while_starting[T](self, work: Callable[[], T]) -> T | None:
         """If no helper is ready, start one, and do short work in a thread meanwhile. Otherwise, return None."""
         if not _pools:
             return None

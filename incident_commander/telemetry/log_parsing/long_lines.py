@@ -37,7 +37,7 @@ def _shortened_json(line: str, depth: int = 0) -> str | None:
         return None
     try:
         return line[:start] + json.dumps(_shortened_value(json.loads(line[start:]), depth), ensure_ascii=False)
-    except (ValueError, RecursionError):  # It is text that contains a brace.
+    except ValueError, RecursionError:  # It is text that contains a brace.
         return None
 
 

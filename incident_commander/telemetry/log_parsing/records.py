@@ -270,7 +270,7 @@ def _json_object(written: str) -> Fields | None:
         if written.rstrip().endswith("}"):
             fields: Fields = json.loads(written)
             return fields
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return _cut_json_object(written) if len(written) >= MIN_CUT_LINE_CHARACTERS else None
 
@@ -279,7 +279,7 @@ def _cut_json_object(written: str) -> Fields | None:
     try:
         # The last word is left out, because half of a secret would not be recognised and redacted.
         fields: Fields = from_json(written.rpartition(" ")[0], allow_partial="trailing-strings")
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return None
     return fields if is_line(fields) else None
 

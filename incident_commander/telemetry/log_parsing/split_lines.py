@@ -93,7 +93,7 @@ def _part_of(line: str) -> _Part | None:
         return None
     try:
         fields: Fields = json.loads(line)
-    except (ValueError, RecursionError):  # The line was cut off, or is not Docker's.
+    except ValueError, RecursionError:  # The line was cut off, or is not Docker's.
         return None
     text, stream = fields["log"], fields.get("stream")
     if not isinstance(text, str) or not isinstance(stream, str):

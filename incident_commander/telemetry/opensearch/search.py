@@ -50,7 +50,7 @@ class OpenSearchClient(RateLimitedApi):
 
     async def complaints(
         self, clock: TimeField, start: int, end: int, size: int, *, cheap: bool = False
-    ) -> "SearchResponse":
+    ) -> SearchResponse:
         """Return the newest error and warning lines in a time range.
 
         Args:
@@ -63,7 +63,7 @@ class OpenSearchClient(RateLimitedApi):
             clock, [build_time_range_query(clock.field, start, end), build_error_query(cheap=cheap)], size, total=False
         )
 
-    async def lines(self, clock: TimeField, start: int, end: int, size: int = 0) -> "SearchResponse":
+    async def lines(self, clock: TimeField, start: int, end: int, size: int = 0) -> SearchResponse:
         """Return the newest lines of any level in a time range, and their total count (capped at 10,000).
 
         Raises:
@@ -104,7 +104,7 @@ class OpenSearchClient(RateLimitedApi):
             return ApiError(reason, "set IC_OPENSEARCH_URL to the server, and IC_OPENSEARCH_INDEX to indexes with logs")
         return ApiError(reason, REACH)
 
-    async def _newest(self, clock: TimeField, filters: list[JsonValue], size: int, *, total: bool) -> "SearchResponse":
+    async def _newest(self, clock: TimeField, filters: list[JsonValue], size: int, *, total: bool) -> SearchResponse:
         more: dict[str, JsonValue] = {
             "size": size,
             "sort": [{clock.field: {"order": "desc", "unmapped_type": "date", "numeric_type": "date"}}],
@@ -113,7 +113,7 @@ class OpenSearchClient(RateLimitedApi):
         }
         return await self._ask(clock.index, filters, more)
 
-    async def _ask(self, index: str, filters: list[JsonValue], more: dict[str, JsonValue]) -> "SearchResponse":
+    async def _ask(self, index: str, filters: list[JsonValue], more: dict[str, JsonValue]) -> SearchResponse:
         body: dict[str, JsonValue] = {"query": {"bool": {"filter": filters}}, "timeout": f"{_SECONDS}s", **more}
         query = {"ignore_unavailable": "true", "allow_no_indices": "true"}
         return await self.ask(SearchResponse, "POST", f"/{quote(index, safe='*,')}/_search", query=query, body=body)
@@ -124,7 +124,7 @@ class Reason(BaseModel):
 
     type: str = ""
     reason: str | None = None
-    root_cause: list["Reason"] = []
+    root_cause: list[Reason] = []
 
     @property
     def text(self) -> str:

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
-from typing import Generic, Literal, NamedTuple, Self, TypeVar
+from typing import Literal, NamedTuple, Self
 from urllib.parse import quote
 
 import httpx
@@ -22,11 +22,10 @@ from incident_commander.core.utilities.breaker import Breaker
 from incident_commander.core.utilities.http import HttpFailed
 from incident_commander.core.utilities.shortening import shorten_text
 
-from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, format_server_name
+from ..json_api import ApiError, JsonApi, Parameters, Remedies, format_server_name
 from .naming import SERVICE, build_service_vector
 from .selectors import unquote_label_names
 
-Data = TypeVar("Data")
 Warnings = tuple[str, ...]
 """The reasons why a response is incomplete. Each reason is reported as a gap."""
 
@@ -173,7 +172,7 @@ class PrometheusClient(JsonApi):
         }
         return await asyncio.to_thread(self._matrix, await self._ask(_SuccessAnswer[_Matrix], "query_range", asked))
 
-    async def document(self, path: str, kind: type[A]) -> A:
+    async def document[A: BaseModel](self, path: str, kind: type[A]) -> A:
         """Fetch and parse an endpoint that takes no parameters, such as `rules`.
 
         Raises:
@@ -235,7 +234,7 @@ class PrometheusClient(JsonApi):
         )
         return {name: several[0] for name, several in answer.data.items() if several}
 
-    def _matrix(self, answer: "_SuccessAnswer[_Matrix]") -> RangeAnswer:
+    def _matrix(self, answer: _SuccessAnswer[_Matrix]) -> RangeAnswer:
         found = []
         for series in answer.data.result:
             times, values = np.fromiter(chain.from_iterable(series.values), dtype=np.float64).reshape(-1, 2).T
@@ -243,7 +242,7 @@ class PrometheusClient(JsonApi):
             found.append(RangeSeries(series.metric, times[finite], values[finite]))
         return RangeAnswer(tuple(found), self._warnings(answer))
 
-    def _warnings(self, answer: "_SuccessAnswer[Data]") -> Warnings:
+    def _warnings[Data](self, answer: _SuccessAnswer[Data]) -> Warnings:
         # Some versions of Prometheus and Thanos put remarks on a query there, such as "metric might not be a counter".
         told = [each for each in answer.warnings or () if "PromQL info:" not in each]
         if answer.is_partial and not told:
@@ -251,7 +250,9 @@ class PrometheusClient(JsonApi):
         more = f" (and {len(told) - 1} more)" if len(told) > 1 else ""
         return (f"{self.name} gave a partial answer: {min(told)[:300]}{more}",) if told else ()
 
-    async def _ask(self, kind: type[A], path: str, asked: Parameters, method: Literal["GET", "POST"] = "POST") -> A:
+    async def _ask[A: BaseModel](
+        self, kind: type[A], path: str, asked: Parameters, method: Literal["GET", "POST"] = "POST"
+    ) -> A:
         """Send a request. If the server rejects quoted label names, repeat it without the quotes, and remember that."""
         if self._needs_unquoted_labels:
             return await self._request(kind, path, _unquote_parameters(asked), method)
@@ -267,7 +268,9 @@ class PrometheusClient(JsonApi):
         self._needs_unquoted_labels = True
         return answer
 
-    async def _request(self, kind: type[A], path: str, asked: Parameters, method: Literal["GET", "POST"]) -> A:
+    async def _request[A: BaseModel](
+        self, kind: type[A], path: str, asked: Parameters, method: Literal["GET", "POST"]
+    ) -> A:
         query, form = (asked, None) if method == "GET" else (None, asked)
         return await self.ask(kind, method, f"/api/v1/{path}", query=query, form=form)
 
@@ -365,7 +368,7 @@ class _Matrix(BaseModel):
     result: list[_Series]
 
 
-class _SuccessAnswer(BaseModel, Generic[Data]):
+class _SuccessAnswer[Data](BaseModel):
     status: Literal["success"]
     warnings: tuple[str, ...] | None = None
     is_partial: bool = Field(default=False, alias="isPartial")

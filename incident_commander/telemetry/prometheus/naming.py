@@ -179,7 +179,7 @@ class Naming:
         """A regular expression for the optional suffixes that may follow a service's name in a label value."""
         return f"(?:{'|'.join(self.scrapers.endings)})?" if self.scrapers.endings else ""
 
-    def among(self, present: Set[str]) -> "Naming":
+    def among(self, present: Set[str]) -> Naming:
         """Return the rules restricted to the labels that are present. Omitting labels makes queries faster.
 
         The dotted spellings that are present are added. A label that starts with a capital letter is always kept,
@@ -193,15 +193,15 @@ class Naming:
                 kept.append(each.model_copy(update={"label": names[0], "otherwise": tuple(names[1:])}))
         return replace(self, labels=kept or self.labels, dotted=dotted)
 
-    def by_labels(self, labels: Sequence[ServiceLabel]) -> "Naming":
+    def by_labels(self, labels: Sequence[ServiceLabel]) -> Naming:
         """Return the rules for an exporter that has its own labels for the service, or these rules if it has none."""
         return replace(self, labels=labels, scrapers=Scrapers()) if labels else self
 
-    def with_splits(self, splits: Sequence[Split]) -> "Naming":
+    def with_splits(self, splits: Sequence[Split]) -> Naming:
         """Return rules that also tell apart the programs that discovery found under one name."""
         return replace(self, splits=tuple(splits))
 
-    def with_jobs(self, jobs: Sequence[str]) -> "Naming":
+    def with_jobs(self, jobs: Sequence[str]) -> Naming:
         """Return rules that name the series of these jobs after the job, where these would use the host's name."""
         at = next((at for at, each in enumerate(self.labels) if each.label == "instance"), None)
         if at is None or not jobs:

@@ -121,7 +121,7 @@ class Queries(Value):
         """Return the definitions for which a server has data under dotted names, rewritten to use those names."""
         return tuple(each.apply_spelling(spelling) for each in self.list_available(spelling.metrics.keys(), naming))
 
-    def before(self, other: "Queries") -> "Queries":
+    def before(self, other: Queries) -> Queries:
         """Merge these definitions with `other`. These definitions take precedence.
 
         Raises:

@@ -30,7 +30,7 @@ class FilePatch:
     patch: str = ""
     left_out: bool = False
 
-    def build_reverse(self) -> "FilePatch":
+    def build_reverse(self) -> FilePatch:
         """Return the patch that reverts this one."""
         return replace(self, path=self.old_path, old_path=self.path, patch=_reverse_patch(self.patch))
 

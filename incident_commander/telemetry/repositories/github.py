@@ -83,7 +83,7 @@ class GitHub(RestClient):
 
 class _Commit(BaseModel):
     sha: str = Field(pattern=COMMIT)
-    parents: tuple["_Commit", ...] = ()
+    parents: tuple[_Commit, ...] = ()
 
 
 class _File(BaseModel):

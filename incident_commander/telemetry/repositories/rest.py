@@ -5,13 +5,13 @@ from collections.abc import Mapping
 from typing import ClassVar
 
 import httpx
-from pydantic import JsonValue, RootModel, SecretStr
+from pydantic import BaseModel, JsonValue, RootModel, SecretStr
 
 from incident_commander.core.utilities.http import HttpFailed, create_http_client
 from incident_commander.core.utilities.retry_after import parse_retry_delay
 
 from ..http_answers import HttpResponse, describe_no_response
-from ..json_api import A, ApiError, Parameters, RateLimitedApi, Remedies
+from ..json_api import ApiError, Parameters, RateLimitedApi, Remedies
 from .host import RepositoryError
 
 AnyJson = RootModel[JsonValue]
@@ -49,7 +49,7 @@ class RestClient(RateLimitedApi):
         super().__init__(name, url, create_http_client(headers={**headers, **secret}), remedies, seconds, None)
         self._has_token = token is not None
 
-    async def _find(self, kind: type[A], path: str, query: Parameters | None = None) -> A | None:
+    async def _find[A: BaseModel](self, kind: type[A], path: str, query: Parameters | None = None) -> A | None:
         """Return the parsed response, or None for an unknown repository or revision. Raises RepositoryError."""
         try:
             return await self.ask(kind, "GET", path, query=query)
@@ -58,7 +58,7 @@ class RestClient(RateLimitedApi):
                 return None
             raise RepositoryError(error.reason, error.remedy) from error
 
-    async def _read(self, kind: type[A], repository: str, path: str, query: Parameters) -> A:
+    async def _read[A: BaseModel](self, kind: type[A], repository: str, path: str, query: Parameters) -> A:
         """Like `_find`, but an unknown repository also raises RepositoryError."""
         if (found := await self._find(kind, path, query)) is None:
             remedy = f"correct its name in IC_REPOSITORIES, or set {self.setting}_TOKEN to one with {self.needs}"

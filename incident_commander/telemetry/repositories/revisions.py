@@ -31,7 +31,7 @@ class CodeRevision:
 
     names: tuple[str, ...]
 
-    def same(self, other: "CodeRevision") -> bool:
+    def same(self, other: CodeRevision) -> bool:
         """Return whether `other` refers to the same revision. An abbreviated hash matches its full hash."""
         return any(
             one == two or (_is_commit(one) and _is_commit(two) and (one.startswith(two) or two.startswith(one)))

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from typing import TypeVar
 
 import numpy as np
 
@@ -23,8 +22,6 @@ from incident_commander.core.telemetry import (
 from ..unconfigured import NoTelemetry
 
 _OF_PROBE = "probe_"
-
-T = TypeVar("T", MetricSeries, LogRecord, Span)
 
 
 def apply_main_names(environment: Environment, names: NamesPort) -> Environment:
@@ -114,7 +111,7 @@ def _names(topology: Topology) -> dict[str, ServiceName]:
     return {alias.lower(): each.name for each in reversed(topology.services) for alias in each.aliases}
 
 
-def _rename_items(read: Iterable[T], names: dict[str, ServiceName]) -> Iterable[T]:
+def _rename_items[T: (MetricSeries, LogRecord, Span)](read: Iterable[T], names: dict[str, ServiceName]) -> Iterable[T]:
     for each in read:
         name = names.get(each.service.lower(), each.service)
         yield each if name == each.service else replace(each, service=name)

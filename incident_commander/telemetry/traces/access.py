@@ -49,7 +49,7 @@ def create_traces_client(
         valid = place.scheme in ("http", "https") and place.hostname and not place.query and not place.fragment
         valid = valid and (place.port is None or place.port > 0)
         httpx.URL(at.url)
-    except (ValueError, httpx.InvalidURL):  # such as a port that is not a number, or half an IPv6 address
+    except ValueError, httpx.InvalidURL:  # such as a port that is not a number, or half an IPv6 address
         raise SourceMisconfigured(f"{settings}_URL has no valid host and port; {_such_as(product)}") from None
     if place.username is not None:
         raise SourceMisconfigured(f"{settings}_URL contains credentials; move them to {settings}_BASIC_AUTH")

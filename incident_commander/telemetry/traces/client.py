@@ -1,11 +1,12 @@
 """Queries the HTTP API of a trace server, and explains its errors."""
 
 import httpx
+from pydantic import BaseModel
 
 from incident_commander.core.utilities.breaker import Breaker
 from incident_commander.core.utilities.http import HttpFailed
 
-from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, format_server_name, summarise_error_body
+from ..json_api import ApiError, JsonApi, Parameters, Remedies, format_server_name, summarise_error_body
 
 
 class TracesClient(JsonApi):
@@ -27,7 +28,7 @@ class TracesClient(JsonApi):
         )
         super().__init__(format_server_name(product, url), url, http, remedies, seconds, breaker)
 
-    async def get(self, kind: type[A], path: str, parameters: Parameters | None = None) -> A:
+    async def get[A: BaseModel](self, kind: type[A], path: str, parameters: Parameters | None = None) -> A:
         """Send a GET request, and parse the response as the given model. See `ask`."""
         return await self.ask(kind, "GET", path, query=parameters)
 

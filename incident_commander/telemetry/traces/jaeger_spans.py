@@ -47,7 +47,7 @@ class _Span(BaseModel):
     tags: Several[_Tag] = ()
     logs: Several[_Log] = ()
     process_id: str = Field(default="", alias="processID")
-    process: "_Process | None" = None
+    process: _Process | None = None
 
 
 class _Process(BaseModel):
@@ -74,7 +74,7 @@ def _parse_span(document: JsonValue, processes: Mapping[str, _Process]) -> Repor
     try:
         span = _Span.model_validate(document)
         start = convert_epoch_to_utc(span.start_us / 1e6)
-    except (ValidationError, ValueError, OverflowError, OSError):
+    except ValidationError, ValueError, OverflowError, OSError:
         return None
     process = span.process or processes.get(span.process_id)
     if process is None or not process.service:

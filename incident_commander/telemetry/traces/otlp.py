@@ -106,7 +106,7 @@ def _parse_span(document: JsonValue, service: ServiceName) -> ReportedSpan | Non
         trace_id, span_id = _hex(span.trace_id).zfill(32), _hex(span.span_id)
         parent_id = _hex(span.parent_span_id or "")
         start = convert_epoch_to_utc(span.start_time_unix_nano / 1e9)
-    except (ValidationError, ValueError, OverflowError, OSError):
+    except ValidationError, ValueError, OverflowError, OSError:
         return None
     if not span_id.strip("0"):
         return None

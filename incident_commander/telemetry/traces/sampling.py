@@ -4,14 +4,11 @@ import asyncio
 import time
 from collections.abc import Coroutine, Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from incident_commander.core.telemetry import Gap, Signal
 
 from ..json_api import ApiError
 from .spans import ReportedSpan
-
-T = TypeVar("T")
 
 USUAL_SECONDS = 45 * 60
 """The length of the baseline period at the start of a window. The rest of the window is the incident period."""
@@ -43,7 +40,7 @@ class SamplingPeriod:
     start: float
     end: float
 
-    def parts(self, number: int) -> tuple["SamplingPeriod", ...]:
+    def parts(self, number: int) -> tuple[SamplingPeriod, ...]:
         """Split the period into equal parts. An empty period has no parts.
 
         Servers return the first traces that they find, often all from the same minute. Searching each part separately
@@ -63,7 +60,7 @@ def split_trace_window(start: float, end: float) -> tuple[SamplingPeriod, Sampli
     return SamplingPeriod(start, middle), SamplingPeriod(middle, end)
 
 
-def sample_evenly(found: Sequence[T], most: int) -> Sequence[T]:
+def sample_evenly[T](found: Sequence[T], most: int) -> Sequence[T]:
     """Return up to `most` items, evenly spaced through the sequence."""
     return found[:: max(1, -(-len(found) // most))]
 
@@ -101,7 +98,7 @@ class SampledSpans:
     left_out: int = 0
     until: float = field(default_factory=lambda: time.monotonic() + READ_SECONDS)
 
-    async def ask(self, requests: Iterable[Coroutine[None, None, T]]) -> list[T]:
+    async def ask[T](self, requests: Iterable[Coroutine[None, None, T]]) -> list[T]:
         """Run requests concurrently until the deadline, and return the successful results in order."""
         tasks = [asyncio.ensure_future(request) for request in requests]
         if not tasks:

@@ -53,9 +53,7 @@ class TraceReader(Protocol):
         """Test the connection by finding and fetching a few recent traces, as an investigation would."""
 
 
-def create_tempo_source(
-    at: ServerAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None
-) -> "TracesSource":
+def create_tempo_source(at: ServerAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None) -> TracesSource:
     """Create a Tempo source, without making a network call.
 
     Raises:
@@ -67,7 +65,7 @@ def create_tempo_source(
 
 def create_jaeger_source(
     at: ServerAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None
-) -> "TracesSource":
+) -> TracesSource:
     """Create a Jaeger source, without making a network call.
 
     Raises:

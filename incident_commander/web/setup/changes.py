@@ -3,7 +3,7 @@
 import secrets
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from pydantic import BaseModel
 
@@ -40,7 +40,6 @@ from .saved import (
 if TYPE_CHECKING:
     from .model_check import ModelCheck, Report
 
-T = TypeVar("T")
 
 MAX_CHANNELS, MAX_STATEMENTS = 20, 1000
 
@@ -122,8 +121,8 @@ class SettingsEditor:
             await self._save(unit, by, SAVED_CHANNELS, kept, f"removed the notification channel {name}")
 
     async def connect_model(
-        self, by: str, form: ModelForm, text_in_messages: bool | None, report: "Report | None"
-    ) -> "ModelCheck | None":
+        self, by: str, form: ModelForm, text_in_messages: bool | None, report: Report | None
+    ) -> ModelCheck | None:
         """Test a language model, and save it unless it cannot be used. A wrong answer does not prevent saving.
 
         Args:
@@ -142,7 +141,7 @@ class SettingsEditor:
                 await self._put_message_text(unit, by, text_in_messages)
         return checked
 
-    async def _test_models(self, choices: list[SavedModel], report: "Report") -> "tuple[SavedModel, ModelCheck]":
+    async def _test_models(self, choices: list[SavedModel], report: Report) -> tuple[SavedModel, ModelCheck]:
         """Return the first choice that can be used, with the result of its test. Raises NotSaved if there is none."""
         from .model_check import check_model  # The clients of models load slowly.
 
@@ -215,16 +214,16 @@ class SettingsEditor:
         summary = f"{'allowed' if is_allowed else 'disallowed'} the model's text in messages"
         await self._save(unit, by, SAVED_TEXT_IN_MESSAGES, is_allowed, summary)
 
-    async def _load(self, saved: SavedValue[T]) -> T | None:
+    async def _load[T](self, saved: SavedValue[T]) -> T | None:
         async with self.database.read(urgent=True) as unit:
             return await self._read(unit, saved)
 
-    async def _read(self, unit: Unit, saved: SavedValue[T]) -> T | None:
+    async def _read[T](self, unit: Unit, saved: SavedValue[T]) -> T | None:
         """Return a value that is about to be changed. An unreadable one counts as missing, so it can be replaced."""
         self._require_unset(saved)
         return saved.find(await saved.add_to(self.settings, self.database, unit))
 
-    async def _save(self, unit: Unit, by: str, saved: SavedValue[T], value: T | None, summary: str) -> None:
+    async def _save[T](self, unit: Unit, by: str, saved: SavedValue[T], value: T | None, summary: str) -> None:
         await saved.write(self.database, unit, value)
         await record_settings_change(unit, by, summary)
 

@@ -33,7 +33,7 @@ def validate_prometheus_entry(url: str, token: str = "", user: str = "", passwor
         parts = urlsplit(url if "://" in url else f"http://{url}")
         address = parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl().rstrip("/")
         is_valid = parts.scheme in ("http", "https") and parts.port != 0 and bool(httpx.URL(address).host)
-    except (ValueError, httpx.InvalidURL):
+    except ValueError, httpx.InvalidURL:
         is_valid = False
     # An @ after the host means that a password contains a slash, which would put a part of it into the address.
     if not is_valid or parts.query or parts.fragment or "@" in address:

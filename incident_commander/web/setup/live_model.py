@@ -23,11 +23,11 @@ RETIRED_SECONDS = 300.0
 
 @dataclass(frozen=True, slots=True)
 class _Clients:
-    services: "AiServices"
-    end_of_life: "EndOfLifeCheck | None"
+    services: AiServices
+    end_of_life: EndOfLifeCheck | None
 
     @classmethod
-    def of(cls, database: Database, settings: Settings) -> "_Clients":
+    def of(cls, database: Database, settings: Settings) -> _Clients:
         """Create the clients without calling a model. This blocks, because their libraries load slowly."""
         from incident_commander.llm.ai_services import AiServices, AiSettings
         from incident_commander.llm.model_catalogue import EndOfLifeCheck
@@ -63,12 +63,12 @@ class LiveModel:
         self._prepared: _Clients | None = None
 
     @property
-    def services(self) -> "AiServices | None":
+    def services(self) -> AiServices | None:
         """The AI services, or None if no model is connected."""
         return self._clients.services if self._clients else None
 
     @property
-    def end_of_life(self) -> "EndOfLifeCheck | None":
+    def end_of_life(self) -> EndOfLifeCheck | None:
         """The check for Bedrock models that are nearing their end of life, or None if Bedrock is not used."""
         return self._clients.end_of_life if self._clients else None
 

@@ -5,7 +5,7 @@ import contextlib
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from itertools import chain
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from incident_commander.alerts import Intake
 from incident_commander.alerts.sqs_consumers import SqsConsumers
@@ -45,7 +45,6 @@ if TYPE_CHECKING:
     from .aws_ai import AiSetupResult
     from .model_check import ModelCheck, Report
 
-T = TypeVar("T")
 
 CHECK_SECONDS = 15.0
 """How often Prometheus is queried while the Setup page is open."""
@@ -85,7 +84,7 @@ class Setup:
         """The settings in effect, with the version of each section that is in use."""
         return self.connections.settings
 
-    def find_saved(self, saved: SavedValue[T]) -> T | None:
+    def find_saved[T](self, saved: SavedValue[T]) -> T | None:
         """Return what this worker has read as a saved value, even if it cannot be used."""
         return self.connections.configuration.find_saved(saved)
 
@@ -136,7 +135,7 @@ class Setup:
         )
         return (*build_source_health_rows(states), *chain.from_iterable(reversed(rows_by_platform)))
 
-    async def connect_model(self, by: str, form: ModelForm, text_in_messages: bool | None, report: "Report") -> str:
+    async def connect_model(self, by: str, form: ModelForm, text_in_messages: bool | None, report: Report) -> str:
         """Test a language model, save it and use it. Return the result of the test."""
         region = self.model.saved.region if self.model.saved else ""
         if self.has_saved_ai_resources and form.provider == "aws" and region not in ("", form.region.strip()):
@@ -151,7 +150,7 @@ class Setup:
         self._note_test(has_answered=True)
         return checked.detail if checked else ""
 
-    async def test_model(self, report: "Report") -> "ModelCheck":
+    async def test_model(self, report: Report) -> ModelCheck:
         """Have the connected model investigate a recorded incident. Raises ValueError if no model is connected."""
         from .model_check import check_model  # The clients of models load slowly.
 
@@ -173,7 +172,7 @@ class Setup:
 
         return build_test_rows(await check_ai_services(self.model.settings))
 
-    async def turn_on_aws_ai(self, by: str, report: "Report") -> "AiSetupResult":
+    async def turn_on_aws_ai(self, by: str, report: Report) -> AiSetupResult:
         """Create, test and save the resources of the AWS AI services. Raises NotSaved unless Bedrock is connected."""
         from .aws_ai import AwsAiSetup
 

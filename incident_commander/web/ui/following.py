@@ -102,7 +102,7 @@ class FollowedRun(SeedState, mixin=True):
     _turn: int = 0
 
     async def _follow_run(
-        self, turn: int, subject: str, start: Callable[[], AsyncGenerator[ProgressReport | Recording, None]]
+        self, turn: int, subject: str, start: Callable[[], AsyncGenerator[ProgressReport | Recording]]
     ) -> tuple[Recording | None, str]:
         """Show a run's progress until it ends, the viewer leaves or another turn begins.
 

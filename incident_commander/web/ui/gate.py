@@ -37,9 +37,7 @@ _READING = ("nothing", "browse", "read")
 class EventGate(rx.Middleware):
     """Rejects unauthorised events. For authorised events, it sets the caller's identity and time zone."""
 
-    async def preprocess(
-        self, app: rx.App, state: "internals.BaseState", event: Event
-    ) -> "internals.StateUpdate | None":
+    async def preprocess(self, app: rx.App, state: internals.BaseState, event: Event) -> internals.StateUpdate | None:
         """Return None to let the event run. If the event is rejected, return the state update that shows the error."""
         name, form = internals.format_handler_name(event.name), internals.read_submitted_form(event.payload)
         rule = load_access_rules().get(name) or load_access_rules().get(f"{name} {form.get('do')}")

@@ -7,11 +7,11 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mappin
 from contextvars import ContextVar
 from dataclasses import replace
 from datetime import UTC, tzinfo
-from typing import Any, TypeVar
+from typing import Any
 
 import reflex as rx
 from pydantic import ValidationError
-from reflex.event import EventHandler
+from reflex.event import EventCallback
 from sqlalchemy.exc import SQLAlchemyError
 
 from incident_commander.alerts import CannotRegroup
@@ -40,8 +40,6 @@ from .services import NotRunning, get_access_service, get_running_services
 
 log = logging.getLogger(__name__)
 
-T = TypeVar("T")
-StateT = TypeVar("StateT", bound="OperatorState")
 Form = dict[str, str]
 
 TOAST = "toast:"
@@ -153,12 +151,12 @@ def build_allowed_address(path: str, query: Mapping[str, str]) -> PageAddress | 
     return address if address.is_allowed and (rights.has_somewhere("browse") or rights.has_somewhere("read")) else None
 
 
-def get_viewer_zone(state: "reflex_internals.BaseState") -> tzinfo:
+def get_viewer_zone(state: reflex_internals.BaseState) -> tzinfo:
     """Return the time zone that the viewer has chosen. It is UTC if the server does not know that zone."""
     return find_time_zone(reflex_internals.get_sent_time_zone(state))
 
 
-def localise_for_viewer(state: "reflex_internals.BaseState", view: T) -> T:
+def localise_for_viewer[T](state: reflex_internals.BaseState, view: T) -> T:
     """Convert the UTC times in a view or a sentence to the viewer's time zone. This also works inside a control."""
     with use_reader_zone(get_viewer_zone(state)):
         return localise_view_times(view, get_utc_now())
@@ -234,10 +232,10 @@ async def run_control(state: OperatorState, control: str, work: Work) -> None:
             state.done += 1
 
 
-def handle_form(
+def handle_form[StateT: OperatorState](
     control: str | Callable[[Form], str],
     around: Callable[[Any, Operations], contextlib.AbstractAsyncContextManager[None]] | None = None,
-) -> Callable[[Callable[[StateT, Operations, str, Form], Awaitable[str]]], EventHandler]:
+) -> Callable[[Callable[[StateT, Operations, str, Form], Awaitable[str]]], EventCallback[Form]]:
     """Turn a state's method into the background event handler of a form, which runs it with `run_control`.
 
     The method receives the operations, the caller's name and the form's answers, and returns a message for the viewer.
@@ -247,7 +245,7 @@ def handle_form(
         around: A context in which the method runs, for example to read the page again afterwards.
     """
 
-    def decorate(method: Callable[[StateT, Operations, str, Form], Awaitable[str]]) -> EventHandler:
+    def decorate(method: Callable[[StateT, Operations, str, Form], Awaitable[str]]) -> EventCallback[Form]:
         async def handle(self: StateT, form: Form) -> None:
             async def work(operations: Operations, by: str) -> str:
                 async with around(self, operations) if around else contextlib.nullcontext():

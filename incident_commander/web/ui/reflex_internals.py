@@ -7,7 +7,7 @@ assets/first-screen.js also uses the client's store of states.
 """
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Protocol, TypeVar, cast
+from typing import TYPE_CHECKING, Protocol, cast
 
 import reflex as rx
 from pydantic import BaseModel, JsonValue
@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from reflex.state import BaseState as BaseState
     from reflex.state import StateUpdate as StateUpdate
 
-T = TypeVar("T")
-StateT = TypeVar("StateT", bound="rx.State")
 
 EVENT_NAMESPACE = "/_event"
 _CLIENT_CHANGES = {
@@ -57,7 +55,7 @@ if (typeof window !== "undefined" && !location.pathname.startsWith(import.meta.e
 # States and vars
 
 
-def create_browser_state(name: str, module: str, defaults: BaseModel) -> "type[rx.State]":
+def create_browser_state(name: str, module: str, defaults: BaseModel) -> type[rx.State]:
     """Create a state with a var for each field of `defaults`. Its vars are set only in the browser, by `delta`.
 
     The model must have a field `loaded`. After a reconnect, only that field is reset. Resetting all fields would clear
@@ -76,21 +74,21 @@ def create_browser_state(name: str, module: str, defaults: BaseModel) -> "type[r
     return state
 
 
-def delta(state: "type[rx.State]", values: Mapping[str, JsonValue]) -> "StateUpdate":
+def delta(state: type[rx.State], values: Mapping[str, JsonValue]) -> StateUpdate:
     """Return the message that sets vars of a state in the browser, in Reflex's own format."""
     from reflex.state import StateUpdate
 
     return StateUpdate(delta={state.get_full_name(): {name + FIELD_MARKER: value for name, value in values.items()}})
 
 
-def build_state_update(state: "BaseState | None") -> "StateUpdate":
+def build_state_update(state: BaseState | None) -> StateUpdate:
     """Return the message that carries the changes of a state, or an empty message if `state` is None."""
     from reflex.state import StateUpdate
 
     return StateUpdate() if state is None else StateUpdate(delta=state.get_delta())
 
 
-async def create_visitor_state(state: type[StateT], path: str) -> StateT:
+async def create_visitor_state[StateT: "rx.State"](state: type[StateT], path: str) -> StateT:
     """Create the state of a visitor who has just opened a page, without a browser."""
     from reflex.config import get_config
 
@@ -105,14 +103,14 @@ async def create_visitor_state(state: type[StateT], path: str) -> StateT:
     return await root.get_state(state)
 
 
-def serialise_state_changes(state: "BaseState") -> str:
+def serialise_state_changes(state: BaseState) -> str:
     """Return the changes of all of a visitor's states, as the JSON that the browser would receive."""
     from reflex.utils.format import json_dumps
 
     return json_dumps(state._get_root_state().get_delta())
 
 
-def create_row_list_var(rows: tuple[T, ...]) -> tuple[T, ...]:
+def create_row_list_var[T](rows: tuple[T, ...]) -> tuple[T, ...]:
     """Return the var for a list in `live.BY_ROW`. The browser assembles the list from individual rows."""
     var = cast(rx.Var[tuple[T, ...]], rows)
     state, _, name = str(var).removesuffix(FIELD_MARKER).rpartition(".")
@@ -120,14 +118,14 @@ def create_row_list_var(rows: tuple[T, ...]) -> tuple[T, ...]:
     return cast(tuple[T, ...], rx.Var(joined, var._var_type, var._get_all_var_data()).guess_type())
 
 
-def get_var_dependencies(var: "rx.Var[object]") -> VarData | None:
+def get_var_dependencies(var: rx.Var[object]) -> VarData | None:
     """Return the imports, hooks and state that a var needs in a component."""
     return var._get_all_var_data()
 
 
-def create_connection_error_var() -> "rx.Var[str]":
+def create_connection_error_var() -> rx.Var[str]:
     """Return the var that holds the browser's connection error. The var is empty while the browser is connected."""
-    from reflex_components_core.core import banner  # type: ignore[import-untyped]
+    from reflex_components_core.core import banner
 
     return banner.connection_error
 
@@ -141,7 +139,7 @@ def format_handler_name(event: str) -> str:
     return f"{state.__name__}.{event.rpartition('.')[2]}"
 
 
-def get_sent_time_zone(state: "BaseState") -> object:
+def get_sent_time_zone(state: BaseState) -> object:
     """Return the time zone that the browser sent with its latest event. The value has not been validated."""
     return state.router_data.get("time_zone")
 
@@ -183,7 +181,7 @@ async def force_socket_reconnect(sid: str) -> None:
         await namespace.disconnect(sid)
 
 
-async def set_in_browser(sid: str, state: "type[rx.State]", values: Mapping[str, JsonValue]) -> None:
+async def set_in_browser(sid: str, state: type[rx.State], values: Mapping[str, JsonValue]) -> None:
     """Set vars of a browser state through one socket, without storing them on the server."""
     if sid in list_socket_ids():  # An empty room would be every socket.
         await ReflexSockets(RegistrationContext.get().app, state).send(values, sid)
@@ -192,7 +190,7 @@ async def set_in_browser(sid: str, state: "type[rx.State]", values: Mapping[str,
 class ReflexSockets:
     """The websockets of a running Reflex app."""
 
-    def __init__(self, app: "rx.App", state: "type[rx.State]") -> None:
+    def __init__(self, app: rx.App, state: type[rx.State]) -> None:
         self._app = app
         self._state = state
 
@@ -215,14 +213,14 @@ class ReflexSockets:
         server, namespace = self._server()
         return frozenset(sid for sid, _ in server.manager.get_participants(namespace, room))
 
-    def _server(self) -> "tuple[_SocketServer, str]":
+    def _server(self) -> tuple[_SocketServer, str]:
         namespace = self._app.event_namespace
         if self._app.sio is None or namespace is None:
             raise RuntimeError("the app has no socket server; it was built with enable_state=False")
         return self._app.sio, namespace.namespace
 
 
-def allow_socket_origins(app: "rx.App", origins: list[str] | None) -> None:
+def allow_socket_origins(app: rx.App, origins: list[str] | None) -> None:
     """Set the origins that may open a websocket.
 
     None allows only the app's own origin, and `[]` turns the check off.
@@ -232,7 +230,7 @@ def allow_socket_origins(app: "rx.App", origins: list[str] | None) -> None:
 
 
 class _Participants(Protocol):
-    def get_participants(self, namespace: str, room: str) -> "list[tuple[str, str]]": ...
+    def get_participants(self, namespace: str, room: str) -> list[tuple[str, str]]: ...
 
     def is_connected(self, sid: str, namespace: str) -> bool: ...
 
@@ -260,14 +258,14 @@ def adapt_client(source: str) -> str:
     return source
 
 
-def build_error_boundary_wraps() -> "dict[tuple[int, str], Callable[[bool], rx.Component | None]]":
+def build_error_boundary_wraps() -> dict[tuple[int, str], Callable[[bool], rx.Component | None]]:
     """Return a value for `rx.App(app_wraps=...)` that keeps Reflex's error boundary and removes its other wrappers."""
     from reflex.app import default_error_boundary
 
     return {(55, "ErrorBoundary"): lambda stateful: default_error_boundary()}
 
 
-def get_app_routes(app: "rx.App") -> list[BaseRoute]:
+def get_app_routes(app: rx.App) -> list[BaseRoute]:
     """Return the app's internal list of HTTP routes. The caller can modify the list in place."""
     return app._api.routes if app._api else []
 

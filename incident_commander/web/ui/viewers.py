@@ -3,15 +3,12 @@
 import asyncio
 import contextlib
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
-from typing import TypeVar
-
-T = TypeVar("T")
 
 LOOK_SECONDS = 0.5
 
 
-async def stream_while_wanted(
-    source: AsyncGenerator[T, None], wanted: Callable[[], Awaitable[bool]], look_seconds: float = LOOK_SECONDS
+async def stream_while_wanted[T](
+    source: AsyncGenerator[T], wanted: Callable[[], Awaitable[bool]], look_seconds: float = LOOK_SECONDS
 ) -> AsyncIterator[T]:
     """Yield the items of a source while `wanted` returns True, then close the source.
 

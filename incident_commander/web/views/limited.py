@@ -6,7 +6,6 @@ files on hosts. Neither kind of reader sees the silences that an acknowledgement
 """
 
 from collections.abc import Sequence
-from typing import TypeVar
 
 from incident_commander.core.base import Value
 from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Hypothesis
@@ -31,7 +30,6 @@ from incident_commander.diagnosis.call_graph import find_service_names_in_text
 
 Within = Sequence[str] | None
 """The services that a reader may see, in lower case; None for all."""
-J = TypeVar("J", bound=ServiceJudgement)
 
 SIGN_IN = "The model's output can quote configuration files, so it is shown only to people who are signed in."
 HIDDEN_CALL = "Sign in to see the link."
@@ -188,7 +186,7 @@ def _conclusion(whole: Conclusion, within: Sequence[str]) -> Conclusion:
     return Conclusion(outcome=whole.outcome, confidence=whole.confidence, explanation=WITHHELD, citations=citations)
 
 
-def _judgement(whole: J, within: Sequence[str]) -> J:
+def _judgement[J: ServiceJudgement](whole: J, within: Sequence[str]) -> J:
     citations = _citations(whole.citations, within)
     return whole.updated({"explanation": WITHHELD, "citations": citations, "check_next": "", "next_service": None})
 

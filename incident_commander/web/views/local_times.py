@@ -8,13 +8,12 @@ from calendar import isleap
 from collections.abc import Callable, Iterable, Iterator
 from datetime import UTC, datetime, timedelta
 from functools import cache
-from typing import Annotated, NamedTuple, TypeVar, cast
+from typing import Annotated, NamedTuple, cast
 
 from pydantic import BaseModel
 
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name, get_reader_zone
 
-T = TypeVar("T")
 _Conversion = Callable[[str, datetime], str]
 
 VERBATIM = "verbatim"
@@ -62,7 +61,7 @@ class WrittenTime(NamedTuple):
         return self.parts["clock"].count(":") > 1
 
 
-def localise_view_times(view: T, near: datetime) -> T:
+def localise_view_times[T](view: T, near: datetime) -> T:
     """Apply `localise_text_times` to every text in a view, except in fields that are `Verbatim`."""
     return view if get_reader_zone() is UTC else cast(T, _localise_value(view, near))
 
@@ -83,7 +82,7 @@ def localise_text_times(sentence: str, near: datetime, verbatim: Iterable[str] =
     def replacement(found: re.Match[str]) -> str:
         try:
             return _local_period(found, near.astimezone(UTC)) if found["end"] else found[0]
-        except (ValueError, OverflowError):  # it only looks like a time, as 25:61 does
+        except ValueError, OverflowError:  # it only looks like a time, as 25:61 does
             return found[0]
 
     return pattern.sub(replacement, sentence)
@@ -103,7 +102,7 @@ def split_at_times(sentence: str, near: datetime) -> Iterator[str | WrittenTime]
     for found in (each for each in _QUOTATION_OR_TIME.finditer(sentence) if each["end"]):
         try:
             times = _written_times(found, near)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             continue
         yield from (sentence[position : found.start()], times[0])
         if found["start"]:

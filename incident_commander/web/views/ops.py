@@ -270,6 +270,6 @@ class OpsView(Value):
     postmortem: PostmortemView = PostmortemView()
     tracker: str = ""
 
-    def __or__(self, other: "OpsView") -> "OpsView":
+    def __or__(self, other: OpsView) -> OpsView:
         """Merge two views, keeping the fields that are set in either one."""
         return self.model_copy(update={name: getattr(other, name) for name in other.model_fields_set})

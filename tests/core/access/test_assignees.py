@@ -11,8 +11,6 @@ from tests.web.api.served import assert_refused, webhook
 
 from .team import team_in
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 
 @pytest.fixture
 async def team(tmp_path):

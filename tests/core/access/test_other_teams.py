@@ -11,8 +11,6 @@ from tests.web.api.served import assert_refused
 
 from .team import team_in
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 ROUTES = """
 people.ana = { notify = "json://127.0.0.1:9/ana", account = "Ana" }
 people.dora.notify = "json://127.0.0.1:9/dora"

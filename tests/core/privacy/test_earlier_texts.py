@@ -5,7 +5,6 @@ from unittest.mock import patch
 from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.oncall.delivery.publishing import build_installation_notice
 from tests.conclusions import diagnose
-from tests.oncall.conftest import apprise_plugins as apprise_plugins
 from tests.oncall.team import team
 from tests.oncall.test_paging import CHAIN
 from tests.web.ui import story

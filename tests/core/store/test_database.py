@@ -295,7 +295,7 @@ def test_incidents_that_a_person_was_asked_about_go_on_after_an_update_while_the
     document = '{"id":"%s","title":"Café","ended_at":"2026-05-04T12:00:00Z"}'
     engine = create_engine(f"sqlite:///{path}")
     with engine.begin() as connection:
-        for id, status, alert in (
+        for id, status, alert_status in (
             ("a", "escalated", "firing"),
             ("b", "escalated", "resolved"),
             ("c", "closed", "firing"),
@@ -312,7 +312,7 @@ def test_incidents_that_a_person_was_asked_about_go_on_after_an_update_while_the
                     "insert into alerts (fingerprint, name, incident_id, status, starts_at, document) "
                     "values (:id, 'HighErrorRatio', :id, :status, :at, '{}')"
                 ),
-                {"id": id, "status": alert, "at": "2026-05-04 12:00:00"},
+                {"id": id, "status": alert_status, "at": "2026-05-04 12:00:00"},
             )
     upgrade_schema(url_of(path))
     with engine.connect() as connection:

@@ -8,7 +8,7 @@ was ever sent, and each other's knowledge. They do not have other voters' keys, 
 import asyncio
 from collections.abc import Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import ClassVar, Literal, Protocol, TypeVar
+from typing import ClassVar, Literal, Protocol
 
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, RuleBasedStateMachine, initialize, invariant, precondition, rule
@@ -42,7 +42,6 @@ from .attackers import LASTS, LIVES, RULE, anything_sent, faults_acted_out, put_
 from .ballot_box import KEYS, NOW
 from .expected import expected, is_proven, winner
 
-T = TypeVar("T")
 RULES = load_rules()
 MOST_ROUNDS = 4
 NOTHING = Plan(action=None, addresses=None, undo=None, reversible=True, checks=(), rationale="tell a person")
@@ -151,7 +150,7 @@ class UnderAttack(RuleBasedStateMachine):
         """What remembers; each kind of machine has its own."""
         raise NotImplementedError
 
-    def wait(self, doing: Coroutine[None, None, T]) -> T:
+    def wait[T](self, doing: Coroutine[None, None, T]) -> T:
         """Wait for it to be done."""
         return self.loop.run_until_complete(doing)
 

@@ -25,7 +25,7 @@ from ..worker import attempt, decided, ladder, place, stored_gate
 
 
 @contextmanager
-def another_worker(home: Home) -> "Iterator[subprocess.Popen[str]]":
+def another_worker(home: Home) -> Iterator[subprocess.Popen[str]]:
     """A process that passes the gate when it is told to."""
     command = [sys.executable, "-m", "tests.fixes.worker", home.url, str(home.key)]
     worker = subprocess.Popen(command, cwd=REPOSITORY, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
@@ -35,7 +35,7 @@ def another_worker(home: Home) -> "Iterator[subprocess.Popen[str]]":
         worker.communicate(timeout=180)
 
 
-def told(worker: "subprocess.Popen[str]", order: str) -> str:
+def told(worker: subprocess.Popen[str], order: str) -> str:
     """What came of an order."""
     assert worker.stdin is not None
     assert worker.stdout is not None

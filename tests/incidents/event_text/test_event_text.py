@@ -13,7 +13,7 @@ def test_every_kind_of_event_has_a_description():
     def is_described(event):
         try:
             return bool(describe_ledger_event(event).title)
-        except (KeyError, ValueError):  # its description needs a payload
+        except KeyError, ValueError:  # its description needs a payload
             return True
         except NotImplementedError:
             return False

@@ -1,7 +1,5 @@
 import pytest
 
-from tests.oncall.conftest import apprise_plugins as apprise_plugins
-
 from ..conftest import new_home as new_home
 from .installation import Installation
 

@@ -38,7 +38,7 @@ class Vector:
     present: np.ndarray
 
     @classmethod
-    def of(cls, rows: Iterable[tuple[Labels, np.ndarray, np.ndarray]], times: int) -> "Vector":
+    def of(cls, rows: Iterable[tuple[Labels, np.ndarray, np.ndarray]], times: int) -> Vector:
         """Stack rows of labels, values and presence, leaving out those that have no sample."""
         kept = [row for row in rows if row[2].any()]
         values = np.array([row[1] for row in kept], dtype=float).reshape(len(kept), times)
@@ -46,17 +46,17 @@ class Vector:
         return cls([row[0] for row in kept], values, present)
 
     @classmethod
-    def empty(cls, times: int) -> "Vector":
+    def empty(cls, times: int) -> Vector:
         return cls([], np.zeros((0, times)), np.zeros((0, times), dtype=bool))
 
     @property
     def times(self) -> int:
         return self.values.shape[1]
 
-    def rows(self, chosen: Sequence[int] | np.ndarray) -> "Vector":
+    def rows(self, chosen: Sequence[int] | np.ndarray) -> Vector:
         return Vector([self.labels[row] for row in chosen], self.values[chosen], self.present[chosen])
 
-    def where(self, keep: np.ndarray | bool = True) -> "Vector":
+    def where(self, keep: np.ndarray | bool = True) -> Vector:
         """Return the samples for which `keep` holds, without the series that have none left."""
         if not self.labels:
             return self
@@ -71,7 +71,7 @@ class Vector:
             groups.setdefault(key(labels), []).append(row)
         return groups
 
-    def merged(self, error: str = SAME_LABELS) -> "Vector":
+    def merged(self, error: str = SAME_LABELS) -> Vector:
         """Join series that have the same labels. Raise QueryError if two of them have a sample at the same time."""
         if len(self.labels) < 2:
             return self
@@ -87,11 +87,11 @@ class Vector:
             joined.append((self.labels[rows[0]], values, present.any(axis=0)))
         return Vector.of(joined, self.times)
 
-    def computed(self, values: np.ndarray) -> "Vector":
+    def computed(self, values: np.ndarray) -> Vector:
         """Return the series with new values. As they no longer are the same metric, they lose its name."""
         return Vector([without(labels, NAME) for labels in self.labels], values, self.present).merged()
 
-    def distinct(self) -> "Vector":
+    def distinct(self) -> Vector:
         """Return the series, or raise QueryError if two have the same labels, even at different times."""
         if len(self.grouped(identity)) < len(self.labels):
             raise QueryError(SAME_LABELS)

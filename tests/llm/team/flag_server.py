@@ -17,7 +17,7 @@ READ_ONLY = ToolAnnotations(read_only_hint=True)
 
 class Filter(BaseModel):
     title: str
-    any_of: list["Filter"] = []
+    any_of: list[Filter] = []
 
 
 def server(called: list[str]) -> MCPServer:

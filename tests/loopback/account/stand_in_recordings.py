@@ -49,7 +49,7 @@ def script(front: Front) -> None:
     front.serve("bedrock-agentcore", {"RetrieveMemoryRecords": lambda asked: {"memoryRecordSummaries": []}})
 
 
-def record(run: str, *options: str, model: dict[str, str] | None = None) -> "subprocess.CompletedProcess[str]":
+def record(run: str, *options: str, model: dict[str, str] | None = None) -> subprocess.CompletedProcess[str]:
     """Run `record-scenarios` for one run, with further options such as `--diff`.
 
     `model` holds the settings of the model that investigates. If it is None, the run has no model.

@@ -12,9 +12,6 @@ from incident_commander.core.event import Update
 from incident_commander.oncall.channels import AppriseNotifier, BadChannel, create_channels
 from tests.http_server import QuietHandler, http_server
 
-# Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 UPDATE = Update(audience="on_call", subject="A person is needed: checkout", body="Status escalated: no quorum.")
 
 

@@ -19,9 +19,6 @@ from incident_commander.oncall.channels.answers import MessageRefusal, RateLimit
 from tests.loopback.receiver import Receiver, receiving
 from tests.telemetry.json_server import Reply, json_server
 
-# Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 DOWN = Message("CRITICAL: checkout", "It fails.", "critical", key="inc-1")
 OVER = Message("CRITICAL, closed: checkout", "It is well.", "critical", ending=True, key="inc-1")
 PAGERDUTY = "pagerduty://A1BRTD4JD1TIiajkdnlazkcOXrIdevi7@TIiajkdnlazkcOXrIdevi7FQ"

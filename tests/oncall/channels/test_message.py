@@ -3,14 +3,11 @@
 import json
 from dataclasses import replace
 
-import pytest
 from apprise import Apprise
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from incident_commander.oncall.channels.message import Message, fit_message_to_service
-
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 
 TWILIO = f"twilio://AC{'a' * 32}:{'b' * 32}@15550100000/15550100001"
 LINK = "https://commander.example.com/api/ack/inc-0123456789ab/" + "t" * 24

@@ -10,7 +10,6 @@ from tests.oncall.schedules.teams import WEEKLY, routes_file
 
 ROTATION = WEEKLY.replace("2026-03-16", "2020-01-06")
 PAIR = ROTATION.replace('["ana", "ben"]', '[["ana", "ben"]]')
-APPRISE = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 
 
 @pytest.fixture

@@ -17,9 +17,8 @@ from tests.core.store.databases import sqlite_home
 from tests.oncall.team import PEOPLE, team
 
 from .away import AwayTeam, day, own, rotation, routes
-from .conftest import APPRISE
 
-pytestmark = [APPRISE, pytest.mark.usefixtures("long_computation")]
+pytestmark = pytest.mark.usefixtures("long_computation")
 SHOP = rotation("shop", "ana", "ben", "cy")
 """Ben is the backup in the first week, is on call in the second, and is free in the third."""
 

@@ -11,10 +11,9 @@ from incident_commander.oncall.duty.absences import decisions
 from incident_commander.oncall.duty.changes import Unconfirmed
 from tests.web.api.served import assert_refused
 
-from .conftest import APPRISE
 from .rotations import page_with, routes, with_two_rotations
 
-pytestmark = [APPRISE, pytest.mark.usefixtures("long_computation")]
+pytestmark = pytest.mark.usefixtures("long_computation")
 PATH = "/api/on-call/absences"
 
 

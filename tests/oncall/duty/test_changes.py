@@ -24,11 +24,9 @@ from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 from tests.core.access.team import team_in
 from tests.oncall.schedules.teams import routes_file
 
-from .conftest import APPRISE
 from .rotations import PATH, PEOPLE, page_with, routes, with_two_rotations
 from .test_notices import new_messages
 
-pytestmark = APPRISE
 FIRST_ANSWERS = {"zone": "Europe/Berlin", "name-1": "ana", "name-2": "ben"} | {
     f"url-{row}": "json://127.0.0.1:9" for row in (1, 2)
 }

@@ -14,9 +14,6 @@ from incident_commander.web.api.on_call.cover_links import build_cover_links_rou
 from tests.oncall.team import team
 
 from .away import AwayTeam, own, rotation, routes
-from .conftest import APPRISE
-
-pytestmark = APPRISE
 
 
 @pytest.fixture

@@ -10,9 +10,7 @@ from incident_commander.oncall.routes.routing import RouteCriteria
 from tests.oncall.team import team
 
 from .away import AwayTeam, day, own, rotation
-from .conftest import APPRISE
 
-pytestmark = APPRISE
 TEAMS = 'teams.leads = ["cy"]\nteams.managers = ["leads"]\n'
 
 

@@ -18,9 +18,6 @@ from incident_commander.web.views.on_call.forms import FORMS
 from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 from tests.core.access.team import team_in
 
-from .conftest import APPRISE
-
-pytestmark = APPRISE
 PATH = "/api/on-call/routes"
 FILE = """
 [people.ana]

@@ -13,9 +13,8 @@ from tests.core.access.team import Team, team_in
 from tests.oncall.schedules.on_call_sites import site
 from tests.oncall.schedules.teams import event, ics, routes_file, utc
 
-from .conftest import APPRISE, PAIR, ROTATION
+from .conftest import PAIR, ROTATION
 
-pytestmark = APPRISE
 ANAS_WEEK, BENS_WEEK = "2020-01-13 07:59", "2020-01-13 08:00"
 
 

@@ -16,9 +16,8 @@ from tests.core.access.team import Team, team_in
 from tests.oncall.schedules.teams import on_call_of, routes_file
 from tests.web.api.served import assert_refused
 
-from .conftest import APPRISE, PAIR, ROTATION
+from .conftest import PAIR, ROTATION
 
-pytestmark = APPRISE
 PATH = "/api/on-call/overrides"
 
 

@@ -18,10 +18,8 @@ from tests.oncall.schedules.on_call_sites import calendar, site
 from tests.oncall.schedules.teams import on_call_of, utc
 from tests.web.api.served import assert_refused
 
-from .conftest import APPRISE, PAIR, ROTATION
+from .conftest import PAIR, ROTATION
 from .test_overrides import add
-
-pytestmark = APPRISE
 
 
 async def test_the_overview_has_now_next_the_week_and_no_secret(team: Team) -> None:

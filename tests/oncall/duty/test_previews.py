@@ -15,10 +15,9 @@ from incident_commander.web.views.on_call.listing import OnCallListing
 from tests.e2e.test_pages import alert_body
 from tests.oncall.team import team
 
-from .conftest import APPRISE
 from .rotations import PATH, page_with, routes
 
-pytestmark = [APPRISE, pytest.mark.usefixtures("long_computation")]
+pytestmark = pytest.mark.usefixtures("long_computation")
 LONG_MATCHER = 'team=~"(?-i)Platform|afab3a72-d8b7-4de9-bb6f-c308d191df90|4caa572a-1d3e-424b-8838-7968dd91763d"'
 MUTED, TO_ANA = "[[routes]]\nnotify = []", '[[routes]]\nnotify = "ana"'
 

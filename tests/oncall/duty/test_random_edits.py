@@ -12,10 +12,9 @@ from incident_commander.oncall.duty.changes import Unconfirmed
 from incident_commander.oncall.duty.overrides import BadOverride
 from incident_commander.oncall.routes.routing_file import RoutingError
 
-from .conftest import APPRISE
 from .rotations import page_with, routes, with_two_rotations
 
-pytestmark = [APPRISE, pytest.mark.usefixtures("long_computation")]
+pytestmark = pytest.mark.usefixtures("long_computation")
 STEPS = 60
 
 
@@ -90,7 +89,7 @@ async def test_nothing_changes_the_current_shift_or_removes_a_backup_without_a_c
                 outcomes["saved"] += 1
             except Unconfirmed as error:
                 warnings = error.reasons
-            except (RoutingError, BadOverride):
+            except RoutingError, BadOverride:
                 outcomes["refused"] += 1
             assert current_shifts(page, asked_for) == shifts, (step, change)
             assert times_with_a_backup(page, times) >= backed, (step, change)

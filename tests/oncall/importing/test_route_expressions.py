@@ -74,7 +74,7 @@ JINJA.filters["json_dumps"] = dump_json
 def is_true_in_jinja(template, payload):
     try:
         return template.render(payload=payload).strip().lower() in ("1", "true", "ok")
-    except (UndefinedError, TypeError):
+    except UndefinedError, TypeError:
         return False
 
 

@@ -15,8 +15,6 @@ from incident_commander.oncall.routes.routing_file import RoutingError
 from incident_commander.web.views.on_call.forms import FORMS
 from incident_commander.web.views.on_call.forms.fields import RoutesDraft
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 NOW = datetime(2027, 1, 9, 3, tzinfo=UTC)  # a Saturday
 STEPS = {"notify": ["ana"], "then": ["ben", "leads"], "take_within_minutes": [5, 15, 30]}
 

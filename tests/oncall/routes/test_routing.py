@@ -13,9 +13,6 @@ from incident_commander.oncall.routes.routing_file import RoutingError, load_rou
 
 from ..schedules.on_call_sites import Site, calendar, site
 
-# Apprise loads all of its plugins at once, and one of them uses a module that Python 3.11 deprecates.
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 FRIDAY_NOON = datetime(2026, 12, 18, 12, tzinfo=UTC)
 FILE = """
 [people.ana]

@@ -20,8 +20,6 @@ from tests.telemetry.json_server import Reply, json_server
 from .on_call_sites import Site, site
 from .teams import ALWAYS, WEEKLY, event, ics, on_call_of, routes_file
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 
 @pytest.fixture
 def there() -> Iterator[Site]:

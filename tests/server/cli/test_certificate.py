@@ -31,7 +31,7 @@ class Installation:
     def file(self) -> Path:
         return self.folder / "certificate.json"
 
-    def run(self, *arguments: str | Path) -> "subprocess.CompletedProcess[str]":
+    def run(self, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
         """Run the command in the folder."""
         env = {"IC_DATA_DIR": str(self.folder), "PATH": "/usr/bin:/bin", "HOME": str(self.folder)}
         return run_command(["certificate", *arguments], env, Path.cwd())

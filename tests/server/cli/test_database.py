@@ -12,7 +12,7 @@ from tests.running import REPOSITORY, free_port
 pytestmark = pytest.mark.usefixtures("processes")
 
 
-def run(data_dir: Path, url: str, *command: str) -> "subprocess.CompletedProcess[str]":
+def run(data_dir: Path, url: str, *command: str) -> subprocess.CompletedProcess[str]:
     """Run a command with a database."""
     env = {"IC_DATA_DIR": str(data_dir), "IC_DATABASE_URL": url, "PATH": "/usr/bin:/bin", "HOME": str(data_dir)}
     return run_command(command, env, REPOSITORY)

@@ -14,7 +14,7 @@ from tests.telemetry.case_folder.cases import small_case
 pytestmark = pytest.mark.usefixtures("processes")
 
 
-def diagnose(*arguments: str, **settings: str) -> "subprocess.CompletedProcess[str]":
+def diagnose(*arguments: str, **settings: str) -> subprocess.CompletedProcess[str]:
     """Run the command with nothing in its environment. Python's own variables need a new interpreter."""
     if not settings:
         return run_command(["diagnose", *arguments], {"PATH": os.environ["PATH"]}, Path.cwd())

@@ -18,8 +18,6 @@ from incident_commander.server.cli.checks.intake import check_alert_intake
 from incident_commander.server.cli.checks.integrations import check_integrations
 from tests.telemetry.json_server import JsonServer, Reply, json_server
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 
 @pytest.fixture
 def server(tmp_path, monkeypatch) -> Iterator[JsonServer]:

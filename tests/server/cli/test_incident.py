@@ -44,7 +44,7 @@ class Ended:
     record: IncidentRecord
     both_firing_at: datetime
 
-    def export(self, folder: Path, *arguments: str, **settings: str) -> "CompletedProcess[str]":
+    def export(self, folder: Path, *arguments: str, **settings: str) -> CompletedProcess[str]:
         ours = {"IC_DATA_DIR": str(self.home.key.parent), "IC_DATABASE_URL": self.home.url}
         ours["IC_PROMETHEUS_URL"] = self.prometheus
         given = {name: value for name, value in (ours | settings).items() if value}

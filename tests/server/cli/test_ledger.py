@@ -17,7 +17,7 @@ from tests.running import REPOSITORY
 pytestmark = pytest.mark.usefixtures("processes")
 
 
-def verify(data_dir: Path, *options: str) -> "subprocess.CompletedProcess[str]":
+def verify(data_dir: Path, *options: str) -> subprocess.CompletedProcess[str]:
     """Run the command on a data folder."""
     env = {"IC_DATA_DIR": str(data_dir), "PATH": "/usr/bin:/bin", "HOME": str(data_dir)}
     return run_command(["ledger", "verify", *options], env, REPOSITORY)

@@ -14,7 +14,7 @@ from tests.telemetry.json_server import Reply, json_server
 pytestmark = pytest.mark.usefixtures("processes")
 
 
-def run(folder: Path, *arguments: str, **settings: str) -> "subprocess.CompletedProcess[str]":
+def run(folder: Path, *arguments: str, **settings: str) -> subprocess.CompletedProcess[str]:
     """Run the command in an empty folder."""
     env = {"PATH": os.environ["PATH"], "HOME": str(folder), "PYTHONPATH": str(REPOSITORY), **settings}
     return run_command(arguments, env, folder)

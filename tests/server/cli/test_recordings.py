@@ -13,7 +13,7 @@ from tests.forked import run_command
 from tests.running import REPOSITORY
 
 
-def run(folder: Path, *arguments: str) -> "subprocess.CompletedProcess[str]":
+def run(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     """Run the command in an empty folder."""
     return run_command(arguments, {"PATH": os.environ["PATH"], "HOME": str(folder)}, folder)
 

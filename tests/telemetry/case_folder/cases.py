@@ -3,14 +3,12 @@
 import json
 from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
 
 from incident_commander.telemetry.case_folder.documents import Skipped
 from tests.running import PUBLIC_DATA
 
-T = TypeVar("T")
 GIVEN = PUBLIC_DATA / "rootcausebench" / "cases"
 FIRED_AT = "2026-03-02T10:00:00Z"
 
@@ -86,7 +84,7 @@ def given_cases() -> list[Path]:
     return folders
 
 
-def read_file(reader: Callable[[Path, Skipped], Iterable[T]], path: Path) -> tuple[tuple[T, ...], Skipped]:
+def read_file[T](reader: Callable[[Path, Skipped], Iterable[T]], path: Path) -> tuple[tuple[T, ...], Skipped]:
     """Return what a reader finds in a single file, and what it skips."""
     skipped = Skipped(path.name, "alerts", "entries")
     return tuple(reader(path, skipped)), skipped

@@ -13,8 +13,6 @@ from tests.loopback.slack import SIGNING_SECRET, signed_command
 
 from .served import assert_refused, webhook
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 ROUTES = """
 people.ana = { notify = "json://127.0.0.1:9/ana", account = "Ana", names = ["U0ANA"] }
 people.dora = { notify = "json://127.0.0.1:9/dora", names = ["Dora Diaz"] }

@@ -18,8 +18,6 @@ from tests.core.access.team import team_in
 from tests.web.ui.test_operator import Session
 from tests.web.ui.test_states import entered
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 
 @pytest.fixture
 async def team(tmp_path):

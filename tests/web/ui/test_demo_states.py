@@ -36,11 +36,11 @@ class ToldRuns(DemoRuns):
         seed: int,
         assumed: Mapping[str, float] | None = None,
         faults: Mapping[Voter, VoterFault] | None = None,
-    ) -> AsyncGenerator[ProgressReport | Recording, None]:
+    ) -> AsyncGenerator[ProgressReport | Recording]:
         self.asked.append((scenario, seed, dict(assumed or {})))
         return self._tell(scenario, seed)
 
-    async def _tell(self, scenario: str, seed: int) -> AsyncGenerator[ProgressReport | Recording, None]:
+    async def _tell(self, scenario: str, seed: int) -> AsyncGenerator[ProgressReport | Recording]:
         try:
             yield ProgressReport(stage="diagnose", text="Root cause confirmed", share=0.4)
             if self.trouble is not None:
@@ -59,7 +59,7 @@ class Viewer:
 
 
 @pytest.fixture
-async def viewer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncGenerator[Viewer, None]:
+async def viewer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncGenerator[Viewer]:
     """Somebody who has opened /demo, where one run was kept."""
     write_recording(recording(seed=3), tmp_path / "kept.json")
     runs = ToldRuns()
@@ -392,7 +392,7 @@ async def test_with_nothing_to_play_the_player_does_nothing(viewer: Viewer) -> N
 async def test_a_source_is_closed_once_nobody_wants_it() -> None:
     closed: list[bool] = []
 
-    async def source() -> AsyncGenerator[int, None]:
+    async def source() -> AsyncGenerator[int]:
         try:
             for number in range(100):
                 yield number
@@ -412,7 +412,7 @@ async def test_a_source_is_closed_once_nobody_wants_it() -> None:
 async def test_a_source_that_says_nothing_is_closed_too_once_nobody_wants_it() -> None:
     looked = 0
 
-    async def silent() -> AsyncGenerator[int, None]:
+    async def silent() -> AsyncGenerator[int]:
         await asyncio.Event().wait()
         yield 0
 
@@ -425,7 +425,7 @@ async def test_a_source_that_says_nothing_is_closed_too_once_nobody_wants_it() -
 
 
 async def test_what_goes_wrong_in_a_source_is_told() -> None:
-    async def failing() -> AsyncGenerator[int, None]:
+    async def failing() -> AsyncGenerator[int]:
         yield 1
         raise RunFailed("the run died")
 

@@ -40,11 +40,11 @@ class ToldRuns(DemoRuns):
         seed: int,
         assumed: Mapping[str, float] | None = None,
         faults: Mapping[Voter, VoterFault] | None = None,
-    ) -> AsyncGenerator[ProgressReport | Recording, None]:
+    ) -> AsyncGenerator[ProgressReport | Recording]:
         self.asked.append((scenario, seed, dict(faults or {})))
         return self._tell(dict(faults or {}))
 
-    async def _tell(self, faults: dict[Voter, VoterFault]) -> AsyncGenerator[ProgressReport | Recording, None]:
+    async def _tell(self, faults: dict[Voter, VoterFault]) -> AsyncGenerator[ProgressReport | Recording]:
         if self.viewer is not None and self.stopped_meanwhile:
             await handler(self.viewer, "cancel")
         vote = VoteView(round=1, state="voting", text="1 of 5 for one plan, 4 needed: voting", required=4)
@@ -70,7 +70,7 @@ class Viewer:
 
 
 @pytest.fixture
-async def viewer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncGenerator[Viewer, None]:
+async def viewer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncGenerator[Viewer]:
     """Somebody who has opened the page where agents are made to fail."""
     runs = ToldRuns()
     services.provide_exhibits(Recordings(runs, RecordingsFolder(tmp_path)))

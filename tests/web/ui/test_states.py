@@ -1,7 +1,6 @@
 """What the pages' event handlers do, without a browser."""
 
 from collections.abc import Iterator
-from typing import TypeVar
 from unittest.mock import AsyncMock
 
 import pytest
@@ -166,10 +165,7 @@ def test_another_seed_is_refused_with_what_is_possible(written: str) -> None:
         parse_seed(written)
 
 
-S = TypeVar("S", bound=rx.State)
-
-
-async def entered(state: type[S], path: str) -> S:
+async def entered[S: rx.State](state: type[S], path: str) -> S:
     """A state of a browser that is on a page of this server."""
     root = rx.State(_reflex_internal_init=True)  # type: ignore[call-arg]
     own = await root.get_state(state)

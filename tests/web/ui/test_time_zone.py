@@ -27,8 +27,6 @@ from tests.web.ui.test_operator import Session
 from tests.web.views.addresses import INCIDENT_VIEWS
 from tests.web.views.pages.test_handling import alert, fire
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 KOLKATA = ZoneInfo("Asia/Kolkata")
 WRITTEN = "deployed at 14:03 UTC"
 

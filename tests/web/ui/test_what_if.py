@@ -55,7 +55,7 @@ class ToldCounterfactuals(Counterfactuals):
             raise self.trouble
         return await asyncio.to_thread(answer, subject_of(recording), question)
 
-    async def search(self, recording: Recording) -> AsyncGenerator[TriedWhatIf, None]:
+    async def search(self, recording: Recording) -> AsyncGenerator[TriedWhatIf]:
         if self.trouble is not None:
             raise self.trouble
         for done, suppose in enumerate((WhatIf(absent=("detection",)), TWO_FAIL), 1):

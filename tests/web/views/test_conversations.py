@@ -25,7 +25,6 @@ from tests.running import wait_until
 from .asking import ALERT, LINE, statements, with_logs
 
 pytestmark = [
-    pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning"),
     pytest.mark.usefixtures("processes"),
 ]
 GOOD = ("orders is down.", ALERT)

@@ -20,7 +20,6 @@ from tests.running import wait_until
 
 from .asking import ALERT, statements
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 _SENT = count()
 
 

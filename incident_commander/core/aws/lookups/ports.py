@@ -89,7 +89,7 @@ class AwsLookupsPort(Protocol):
     async def account(self) -> str:
         """Return the ID of the account."""
 
-    def home(self) -> "AwsLookupsPort":
+    def home(self) -> AwsLookupsPort:
         """Return the same account in the region of its global services."""
 
     async def call(self, name: str, parameters: JsonObject, budget: CallBudget) -> LookupFindings:

@@ -4,18 +4,15 @@ import asyncio
 import random
 import time
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from .errors import Throttled
-
-T = TypeVar("T")
 
 MIN_PAUSE_SECONDS = 0.25
 MAX_PAUSE_SECONDS = 4.0
 """The pause doubles up to this. AWS refills its allowances every second, so a longer pause gains nothing."""
 
 
-async def retry_while_throttled(call: Callable[[], Awaitable[T]], max_seconds: float) -> T:
+async def retry_while_throttled[T](call: Callable[[], Awaitable[T]], max_seconds: float) -> T:
     """Return the result of a call. AWS did not carry out a call that it throttled, so a write can be repeated too.
 
     Raises:

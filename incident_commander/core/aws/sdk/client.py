@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import urlsplit
 
 import boto3  # type: ignore[import-untyped]
@@ -37,8 +37,6 @@ from .backoff import add_jitter
 from .errors import Throttled, convert_to_aws_error
 from .streams import make_writable, read_response_streams, refuse_part
 
-A = TypeVar("A", bound=BaseModel)
-T = TypeVar("T")
 Parameters = Mapping[str, object]
 Handlers = Mapping[str, Callable[..., None]]
 _THIS_MACHINE = frozenset({"127.0.0.1", "::1", "localhost"})
@@ -123,7 +121,7 @@ class Aws:
         self._session: boto3.Session | None = None
         self._clients: dict[tuple[str, int], BaseClient] = {}
 
-    async def read(self, answer: type[A], service: str, operation: str, parameters: Parameters) -> A:
+    async def read[A: BaseModel](self, answer: type[A], service: str, operation: str, parameters: Parameters) -> A:
         """Make a read-only call, and retry it if AWS throttles it or does not respond.
 
         Args:
@@ -140,7 +138,7 @@ class Aws:
             is_read=True,
         )
 
-    async def read_all(self, answer: type[A], service: str, operation: str, parameters: Parameters) -> A:
+    async def read_all[A: BaseModel](self, answer: type[A], service: str, operation: str, parameters: Parameters) -> A:
         """Make a read-only call as `read` does, and merge all pages of the response."""
         return await self._in_thread(
             service, operation, lambda: answer.model_validate(self._pages(service, operation, parameters)), is_read=True
@@ -154,7 +152,9 @@ class Aws:
         """
         return (await self.write_and_read(AwsResponse, service, operation, parameters)).metadata.request_id
 
-    async def write_and_read(self, answer: type[A], service: str, operation: str, parameters: Parameters) -> A:
+    async def write_and_read[A: BaseModel](
+        self, answer: type[A], service: str, operation: str, parameters: Parameters
+    ) -> A:
         """Make a write call as `write` does, and return its response."""
         pause = self._limits.pause_seconds
         attempts = 1
@@ -236,15 +236,15 @@ class Aws:
 
         return await self._in_thread(service, "query", sign)
 
-    def in_region(self, region: str) -> "Aws":
+    def in_region(self, region: str) -> Aws:
         """Return a client with the same credentials and limits for another region. It must be closed separately."""
         return Aws(region, self._limits, self._account, self._handlers, self._session_policy)
 
-    def with_session_policy(self, policy: str) -> "Aws":
+    def with_session_policy(self, policy: str) -> Aws:
         """Return a client that assumes the same role with a session policy. It must be closed separately."""
         return Aws(self._region, self._limits, self._account, self._handlers, policy)
 
-    def open_session(self, policy: str, name: str) -> "Aws":
+    def open_session(self, policy: str, name: str) -> Aws:
         """Return a client for a named session of the same role. It uses this client's threads, and closes with it."""
         session = self.with_session_policy(policy)
         session.session_name, session._threads = name, self._threads
@@ -254,7 +254,7 @@ class Aws:
         """Shut down the thread pool. Calls in progress continue until they finish or time out."""
         self._threads.shutdown(wait=False, cancel_futures=True)
 
-    async def _in_thread(self, service: str, operation: str, work: Callable[[], T], *, is_read: bool = False) -> T:
+    async def _in_thread[T](self, service: str, operation: str, work: Callable[[], T], *, is_read: bool = False) -> T:
         try:
             return await asyncio.get_running_loop().run_in_executor(self._threads, work)
         except (BotoCoreError, ClientError, ResponseParserError, ValidationError) as error:
@@ -319,7 +319,7 @@ class Aws:
         )
         return boto3.session.Session(region_name=self._region, botocore_session=session)
 
-    def _open_named_session(self, assume_role: Callable[[str], T]) -> T:
+    def _open_named_session[T](self, assume_role: Callable[[str], T]) -> T:
         """Assume the role under the session's name, or under the usual one if the role's trust policy requires that."""
         try:
             return assume_role(self.session_name)
@@ -346,7 +346,7 @@ def identify_endpoint_source(url: str, service: str) -> str:
     return "loopback" if urlsplit(url).hostname in _THIS_MACHINE else f"AWS {service}"
 
 
-def _call_checking_config(make: Callable[[], T]) -> T:
+def _call_checking_config[T](make: Callable[[], T]) -> T:
     """Call `make`, and raise InvalidConfigError if the environment or the profile has an invalid setting."""
     try:
         return make()

@@ -97,7 +97,7 @@ def is_foreign_json(body: bytes, operation: OperationModel) -> bool:
         return False
     try:
         document = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return True
     names = {member.serialization.get("name", name) for name, member in shape.members.items()}
     return not isinstance(document, dict) or (bool(document) and names.isdisjoint(document))

@@ -103,7 +103,7 @@ _LEADING = _STORED.where(_TABLE.c.id.in_(_LEADERS))
 
 
 @lru_cache
-def _build_latest_query(dialect: str) -> "Select[str, str | None, str]":
+def _build_latest_query(dialect: str) -> Select[str, str | None, str]:
     """Build the query for the latest copies of the alerts in `fingerprints`, which is a JSON list."""
     listed, copies, found = bindparam("fingerprints", type_=Text), _TABLE.alias(), _TABLE.alias()
     elements = func.json_each(listed) if dialect == "sqlite" else func.json_array_elements_text(cast(listed, JSON))
@@ -137,7 +137,7 @@ class EndpointReport(Value):
     deliveries: int = 1
 
     @classmethod
-    def of(cls, alert: Alert) -> "EndpointReport":
+    def of(cls, alert: Alert) -> EndpointReport:
         """Return the report for an alert that was received once."""
         return _first_report(alert.source, alert.status, alert.ends_at, alert.received_at)
 
@@ -446,12 +446,12 @@ class Alerts:
         rows = await self._session.execute(query.order_by(col(IncidentRow.recorded_at), _TABLE.c.id))
         return tuple(MemberAlert(*row) for row in rows)
 
-    async def _read(self, query: "Select[str, str | None, str]", **parameters: object) -> tuple[StoredAlert, ...]:
+    async def _read(self, query: Select[str, str | None, str], **parameters: object) -> tuple[StoredAlert, ...]:
         await self._flush_all()
         return await self._fetch(query, parameters)
 
     async def _fetch(
-        self, query: "Select[str, str | None, str]", parameters: Mapping[str, object]
+        self, query: Select[str, str | None, str], parameters: Mapping[str, object]
     ) -> tuple[StoredAlert, ...]:
         rows = (await self._session.execute(query, parameters)).all()
         alerts = await self._masked.read([row.document for row in rows])

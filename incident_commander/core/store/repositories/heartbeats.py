@@ -74,7 +74,7 @@ class Heartbeats(MaskingRepository):
         return await self._read((await self._session.scalars(query)).all())
 
     async def _read(self, rows: Sequence[HeartbeatRow]) -> tuple[Heartbeat, ...]:
-        return tuple(map(_heartbeat, rows, await self._masked.read([row.document for row in rows])))
+        return tuple(map(_heartbeat, rows, await self._masked.read([row.document for row in rows]), strict=True))
 
 
 def _heartbeat(row: HeartbeatRow, alert: Alert) -> Heartbeat:

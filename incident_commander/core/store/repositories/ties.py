@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 from sqlalchemy import and_, bindparam, delete, or_, select, update
 from sqlalchemy.ext.asyncio import AsyncSession
@@ -22,8 +22,6 @@ from ..dialect import insert_rows_in_bulk
 from ..tables import AlertRow, IncidentRow, IncidentTieRow
 from .alerts import TAKES_ALERTS
 from .incidents import Incidents
-
-T = TypeVar("T")
 
 MAX_INCIDENTS_PER_KEY = 1000
 """The maximum number of incidents to read for one grouping key. The most recent ones are read first."""
@@ -261,7 +259,7 @@ class Ties:
                 rows[incident_id] = _Row(rules, first_at, last_at)
 
 
-def _chunks(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
+def _chunks[T](items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
     return (items[start : start + size] for start in range(0, len(items), size))
 
 

@@ -1,7 +1,6 @@
 """Reads from a database of any version before it is migrated, without creating anything."""
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from sqlalchemy import Connection, inspect, literal, select
 from sqlalchemy.exc import DatabaseError
@@ -12,10 +11,8 @@ from ..keys import ValueKey
 from ..tables import IncidentRow, ValueRow
 from ..url import find_sqlite_file
 
-T = TypeVar("T")
 
-
-def read_value_document(url: str, key: ValueKey[T]) -> str | None:
+def read_value_document[T](url: str, key: ValueKey[T]) -> str | None:
     """Return the JSON text of a key's value, or None if there is none. Raises DatabaseUnusable."""
     query = select(col(ValueRow.document)).where(col(ValueRow.name) == key.name)
     return _read(url, str(ValueRow.__tablename__), lambda connection: connection.scalar(query))
@@ -27,7 +24,7 @@ def has_incidents(url: str) -> bool:
     return bool(_read(url, str(IncidentRow.__tablename__), lambda connection: connection.scalar(query)))
 
 
-def _read(url: str, table: str, read: Callable[[Connection], T]) -> T | None:
+def _read[T](url: str, table: str, read: Callable[[Connection], T]) -> T | None:
     if (file := find_sqlite_file(url)) and not file.exists():
         return None
     try:

@@ -4,11 +4,8 @@ import asyncio
 import logging
 import sqlite3
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
 
 from sqlalchemy import exc
-
-T = TypeVar("T")
 
 RETRY_SECONDS = 2.0
 
@@ -38,7 +35,7 @@ def lacks_schema(error: exc.DBAPIError) -> bool:
     return isinstance(error, exc.ProgrammingError) or "no such table" in str(error.orig)
 
 
-async def retry_during_outage(work: Callable[[], Awaitable[T]]) -> T:
+async def retry_during_outage[T](work: Callable[[], Awaitable[T]]) -> T:
     """Return the result of `work`, retrying it for as long as it fails because of an outage."""
     while True:
         try:

@@ -66,14 +66,12 @@ class CourseSimulation:
     first_firing: float | None = None
 
     @classmethod
-    def start(
-        cls, company: Company, episode: ScenarioEpisode, figures: Assumptions | None = None
-    ) -> "CourseSimulation":
+    def start(cls, company: Company, episode: ScenarioEpisode, figures: Assumptions | None = None) -> CourseSimulation:
         """Create a simulation at its starting time."""
         world = World(company, episode, figures)
         return cls(world, Alarms(world.archive, world.assumptions))
 
-    def fork(self) -> "CourseSimulation":
+    def fork(self) -> CourseSimulation:
         """Return an independent copy of the simulation."""
         return CourseSimulation(self.world.fork(), self.alarms.fork(), self.last_firing, self.first_firing)
 
@@ -181,7 +179,7 @@ def _everything(company: Company, episode: ScenarioEpisode) -> list[TargetedActi
 
 
 def _try(
-    actions: Iterable[TargetedAction], course: CourseSimulation, control: "Control", episode: ScenarioEpisode
+    actions: Iterable[TargetedAction], course: CourseSimulation, control: Control, episode: ScenarioEpisode
 ) -> dict[TargetedAction, str]:
     """Return a verdict for each action that the simulation accepts."""
     verdicts: dict[TargetedAction, str] = {}
@@ -243,7 +241,7 @@ class Control:
     glances: dict[float, tuple[SimulationState, frozenset[int]]]
 
     @classmethod
-    def run(cls, course: CourseSimulation, decided: float) -> "Control":
+    def run(cls, course: CourseSimulation, decided: float) -> Control:
         """Simulate a copy of `course` without any action, until `HORIZON_SECONDS` after `decided`."""
         control = course.fork()
         glances: dict[float, tuple[SimulationState, frozenset[int]]] = {}

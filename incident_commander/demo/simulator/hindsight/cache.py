@@ -32,7 +32,7 @@ def load_or_compute_hindsight(
     file = folder / f"{key}.json"
     try:
         return Hindsight.model_validate_json(file.read_bytes())
-    except (OSError, ValidationError):  # not there, or not yet written to its end
+    except OSError, ValidationError:  # not there, or not yet written to its end
         found = compute_hindsight(scenario, seed, figures, company)
     try:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)

@@ -112,8 +112,8 @@ def compute_typical_by_minute(values: FloatArray, kind: MeasureKind) -> FloatArr
     typical = np.full(values.shape[1], np.nan)
     has_samples = ~np.isnan(values).all(axis=0)
     if has_samples.any():
-        average = np.nanmean if kind in _BURSTY_KINDS else np.nanmedian
-        typical[has_samples] = average(values[:, has_samples], axis=0)
+        sampled = values[:, has_samples]
+        typical[has_samples] = np.nanmean(sampled, axis=0) if kind in _BURSTY_KINDS else np.nanmedian(sampled, axis=0)
     return typical
 
 

@@ -24,7 +24,7 @@ class LogTimeline:
     line_times: Mapping[ServiceName, Sequence[float]]
 
     @classmethod
-    def of(cls, telemetry: Observations, period: IncidentPeriod) -> "LogTimeline":
+    def of(cls, telemetry: Observations, period: IncidentPeriod) -> LogTimeline:
         """Return the timeline of the logs in the telemetry."""
         # A log store may return only errors, so the first line does not say when the telemetry begins.
         first_samples = [float(series.timestamps[0]) for series in telemetry.metrics if series.timestamps.size]

@@ -60,7 +60,7 @@ class LevelShift:
     is_ongoing: bool = True
     until: float | None = None
 
-    def scale_size(self, factor: float) -> "LevelShift":
+    def scale_size(self, factor: float) -> LevelShift:
         """Return the same shift with its size multiplied by a factor."""
         return replace(self, size=factor * self.size)
 
@@ -82,7 +82,7 @@ class SplitSeries:
     covered_seconds: float = 0.0
 
     @classmethod
-    def of(cls, series: MetricSeries, period: IncidentPeriod, begins: float) -> "SplitSeries | None":
+    def of(cls, series: MetricSeries, period: IncidentPeriod, begins: float) -> SplitSeries | None:
         """Split a series of a component whose telemetry begins at a given time. Return None if too little is known."""
         times, values = clean_series(series.timestamps, series.values)
         baseline_end = period.baseline_end(begins)

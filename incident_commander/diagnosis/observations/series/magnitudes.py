@@ -59,7 +59,7 @@ class SymptomSize:
     failures_per_second: float
 
     @classmethod
-    def of(cls, telemetry: Observations, period: IncidentPeriod) -> "SymptomSize":
+    def of(cls, telemetry: Observations, period: IncidentPeriod) -> SymptomSize:
         """Measure the symptoms since the onset."""
         services = {series.service for series in telemetry.metrics if series.metric == "request_rate"}
         failures = [0.0]

@@ -50,7 +50,7 @@ class Metric:
     condition: Condition | None = None
 
     @classmethod
-    def of(cls, series: MetricSeries, samples: SplitSeries, *, is_standard: bool) -> "Metric":
+    def of(cls, series: MetricSeries, samples: SplitSeries, *, is_standard: bool) -> Metric:
         """Work out what a series measures."""
         name, labels = split_name_and_labels(series.metric)
         if own_name := parse_cloudwatch_name(series.help):

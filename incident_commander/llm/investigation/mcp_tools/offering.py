@@ -71,14 +71,14 @@ def measure_specification_bytes(tools: Sequence[Tool]) -> int:
     return sum(len(json.dumps(each.specification)) for each in tools)
 
 
-def _load_client() -> Callable[[McpServer], "Session"]:
+def _load_client() -> Callable[[McpServer], Session]:
     from .session import Session
 
     return Session
 
 
 def _choose(
-    offer: OfferedTools, session: "Session", declared: Sequence["Declared"], offers: Sequence[OfferedTools]
+    offer: OfferedTools, session: Session, declared: Sequence[Declared], offers: Sequence[OfferedTools]
 ) -> None:
     for name in offer.server.tools:
         try:
@@ -91,7 +91,7 @@ def _choose(
             )
 
 
-def _read_only(server: McpServer, name: str, declared: Sequence["Declared"]) -> "Declared":
+def _read_only(server: McpServer, name: str, declared: Sequence[Declared]) -> Declared:
     named = [each for each in declared if each.name == name]
     if not named:
         others = [shorten_tool_description(each.name, 64) for each in declared if _is_read_only(each)]
@@ -106,21 +106,21 @@ def _read_only(server: McpServer, name: str, declared: Sequence["Declared"]) -> 
     return named[0]
 
 
-def _is_read_only(tool: "Declared") -> bool | None:
+def _is_read_only(tool: Declared) -> bool | None:
     """Return what the server declares about a tool, or None if it declares nothing."""
     if (hints := tool.annotations) is None:
         return None
     return False if hints.destructive_hint and not hints.read_only_hint else hints.read_only_hint
 
 
-def _tool(server: McpServer, session: "Session", declared: "Declared", taken: Sequence[Tool]) -> Tool:
+def _tool(server: McpServer, session: Session, declared: Declared, taken: Sequence[Tool]) -> Tool:
     async def run(arguments: JsonObject) -> Section:
         parts = await session.call(declared.name, arguments)
         return Section(f"result of {server.name}", await asyncio.to_thread(_lines, server, parts))
 
     try:
         schema = json.loads(server.without_secrets(json.dumps(simplify_tool_schema(declared.input_schema))))
-    except (SchemaTooLarge, ValueError):
+    except SchemaTooLarge, ValueError:
         raise ToolError("the schema of its arguments is too complex") from None
     wanted = re.sub(r"[^A-Za-z0-9]+", "_", f"mcp_{server.name}_{declared.name}")[:_MAX_NAME_LENGTH]
     names = chain([wanted], (f"{wanted}_{number}" for number in count(2)))
@@ -142,7 +142,7 @@ def _lines(server: McpServer, parts: Sequence[object]) -> list[str]:
 def _parse_embedded_json(part: object) -> object:
     try:
         return json.loads(part) if isinstance(part, str) and part.lstrip().startswith(("{", "[")) else part
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return part
 
 

@@ -159,7 +159,7 @@ def _plain_url(link: str) -> httpx.URL | None:
     try:
         url = httpx.URL(link)
         return url if url.scheme in ("http", "https") and url.host and not url.userinfo else None
-    except (httpx.InvalidURL, ValueError):
+    except httpx.InvalidURL, ValueError:
         return None
 
 

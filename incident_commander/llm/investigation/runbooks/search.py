@@ -46,7 +46,7 @@ class RunbookSearch:
     problems: tuple[str, ...] = ()
     used: list[Usage] = field(default_factory=list)
 
-    async def with_folder(self, folder: Path | None) -> "RunbookSearch":
+    async def with_folder(self, folder: Path | None) -> RunbookSearch:
         """Return a copy of this search that uses the current files in the folder."""
         try:
             return (

@@ -68,7 +68,7 @@ class AbsenceSituation:
             raise UnknownAbsence("this absence was cancelled, has ended or does not exist")
         return found
 
-    def changed(self, absence: StoredAbsence) -> "AbsenceSituation":
+    def changed(self, absence: StoredAbsence) -> AbsenceSituation:
         """Return the situation with an absence added or replaced."""
         absences = {each.id: each for each in self.absences} | {absence.id: absence}
         return AbsenceSituation(copy_routing(self.routing), list(absences.values()), self.now)

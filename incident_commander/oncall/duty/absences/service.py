@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Callable, Collection, Sequence
 from datetime import datetime, timedelta
-from typing import TypeVar
 
 from incident_commander.core.event import INSTALLATION, EventKind
 from incident_commander.core.oncall.absence import COVER_REMOVED
@@ -21,8 +20,6 @@ from .messages import Letter, format_absence_start
 from .requests import AbsenceAsked, Actor, CoverAsked
 from .stored import StoredAbsence, parse_stored_absences, read_absences_text, store_absences
 
-T = TypeVar("T")
-
 REVIEW_EVERY = timedelta(minutes=1)
 """How often reminders are looked for while no shift changes."""
 
@@ -39,7 +36,7 @@ class Absences:
         self._changing = asyncio.Lock()
         self._reviewed: tuple[int, datetime] | None = None
 
-    async def read(self, view: Callable[[AbsenceSituation], T]) -> T:
+    async def read[T](self, view: Callable[[AbsenceSituation], T]) -> T:
         """Return a view of the absences, which is computed in a thread."""
         _, result = await self._computed(view, for_viewer=True)
         return result
@@ -126,7 +123,7 @@ class Absences:
         self._notifications.courier.wake()
         return decision
 
-    async def _computed(self, work: Callable[[AbsenceSituation], T], *, for_viewer: bool = False) -> tuple[str, T]:
+    async def _computed[T](self, work: Callable[[AbsenceSituation], T], *, for_viewer: bool = False) -> tuple[str, T]:
         """Return the text of the stored absences, and the result of `work` for them."""
         async with self._database.read() as unit:
             text = await read_absences_text(unit)

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 from urllib.parse import quote
 
 from ..client import MAX_CONCURRENT_REQUESTS, PartUnreadable
@@ -18,9 +17,6 @@ KEEPS_EARLIER_IMPORT = "It was left out, but what an earlier import took from it
 """The effect of a schedule, or of its overrides, that could not be read."""
 TAKES_OTHER_ROUTES = "Its alerts take a later route, or else the last route."
 """The effect of routing rules that could not be read."""
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +33,7 @@ class ImportStage:
         share = min(1.0, done / total) if total else 0.0
         self.report(ImportProgress(self.step, min(self.end, self.start + (self.end - self.start) * share)))
 
-    async def read_each(self, items: Sequence[T], read: Callable[[T], Awaitable[R]]) -> list[R]:
+    async def read_each[T, R](self, items: Sequence[T], read: Callable[[T], Awaitable[R]]) -> list[R]:
         """Read something for each item concurrently, in their order. The first failure cancels the rest."""
         waiting = iter(enumerate(items))
         results: dict[int, R] = {}
@@ -58,7 +54,7 @@ class ImportStage:
         return [results[position] for position in range(len(items))]
 
 
-async def read_if_available(request: Awaitable[T]) -> T | None:
+async def read_if_available[T](request: Awaitable[T]) -> T | None:
     """Return a response, or None if it cannot be read. The caller must report that, or read it in another way."""
     try:
         return await request
@@ -66,7 +62,7 @@ async def read_if_available(request: Awaitable[T]) -> T | None:
         return None
 
 
-async def read_optional_part(
+async def read_optional_part[T](
     request: Awaitable[T], subject: str, findings: list[ImportFinding], effect: str = _LEFT_OUT
 ) -> T | None:
     """Return something that an import can do without. If it cannot be read, add a finding and return None.
@@ -82,7 +78,7 @@ async def read_optional_part(
         return None
 
 
-async def read_optional_list(
+async def read_optional_list[T](
     request: Awaitable[list[T]], subject: str, findings: list[ImportFinding], effect: str = _LEFT_OUT
 ) -> list[T]:
     """Return a list as `read_optional_part` does, or an empty list if it cannot be read."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
-from typing import Annotated, ClassVar, TypeVar
+from typing import Annotated, ClassVar
 from zoneinfo import ZoneInfo
 
 from pydantic import AfterValidator, BaseModel, JsonValue, PrivateAttr, ValidationError, model_validator
@@ -51,11 +51,10 @@ class Shape(BaseModel):
         return {name: value for name, value in sent.items() if value is not None} if isinstance(sent, dict) else sent
 
 
-ShapeT = TypeVar("ShapeT", bound=Shape)
 _Place = tuple[str | int, ...]
 
 
-def parse_response_object(
+def parse_response_object[ShapeT: Shape](
     shape: type[ShapeT], sent: JsonValue, path: str, findings: list[ImportFinding]
 ) -> ShapeT | None:
     """Return an object without the fields and list entries that are invalid, or None if it cannot do without them.
@@ -80,7 +79,7 @@ def parse_response_object(
     return None
 
 
-def parse_response_entries(
+def parse_response_entries[ShapeT: Shape](
     shape: type[ShapeT], entries: Iterable[JsonValue], path: str, findings: list[ImportFinding]
 ) -> list[ShapeT]:
     """Return the entries of a list that `parse_response_object` can read."""

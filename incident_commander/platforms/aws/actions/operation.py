@@ -11,7 +11,7 @@ import re
 from abc import ABC, abstractmethod
 from collections import ChainMap
 from collections.abc import Callable, Collection, Mapping
-from typing import Annotated, ClassVar, Generic, Protocol, Self, TypeVar, cast, get_type_hints
+from typing import Annotated, ClassVar, Protocol, Self, cast, get_type_hints
 
 from pydantic import Field, PrivateAttr, StringConstraints, create_model, model_validator
 
@@ -223,13 +223,7 @@ class WholeService(ActionResource):
         return self.name
 
 
-R = TypeVar("R", bound=ActionResource)
-S = TypeVar("S", bound=Value)
-G = TypeVar("G", bound=Value)
-T = TypeVar("T")
-
-
-class AwsOperation(ABC, Generic[R, S, G]):
+class AwsOperation[R: ActionResource, S: Value, G: Value](ABC):
     """The implementation of one action for one type of resource.
 
     The action's `Means` entry in the catalogue defines which API calls the operation may make, and whether the previous
@@ -348,7 +342,7 @@ class AwsOperation(ABC, Generic[R, S, G]):
         """
         return change
 
-    async def _read_list(
+    async def _read_list[T](
         self, item: type[T], key: str, call: str, parameters: Mapping[str, object], *, all_pages: bool = False
     ) -> tuple[T, ...]:
         """Make a call, written as `service:Operation`, and return the list under a key of its answer, if it has one."""
@@ -357,7 +351,7 @@ class AwsOperation(ABC, Generic[R, S, G]):
         service, _, operation = call.partition(":")
         return tuple(dict(await read(answer, service, operation, parameters))["items"])
 
-    async def _read_first(self, item: type[T], key: str, call: str, parameters: Mapping[str, object]) -> T:
+    async def _read_first[T](self, item: type[T], key: str, call: str, parameters: Mapping[str, object]) -> T:
         """Return the resource in the answer to a call. Raises NotFound if the answer has none."""
         if not (items := await self._read_list(item, key, call, parameters)):
             raise build_not_found_error(call, self.resource)

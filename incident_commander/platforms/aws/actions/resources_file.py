@@ -130,7 +130,7 @@ class ResourcesFile(Value):
                 found.append(listed)
         return tuple(found)
 
-    def find(self, service: ServiceName, action: ActionName) -> "AnyResource | None":
+    def find(self, service: ServiceName, action: ActionName) -> AnyResource | None:
         """Return the resource to change when the action runs on the service."""
         return next((each for each in self.resources if each.service == service and action in each.does), None)
 
@@ -249,7 +249,7 @@ class ResourcesFile(Value):
         is_named = fnmatchcase(identifier, where.fill(group.listed[listed.type], names))
         return is_named and fnmatchcase(setting.written, where.fill(group.only.get(listed.type, "*"), names))
 
-    def find_by_id(self, resource_id: str, service: ServiceName) -> "AnyResource | None":
+    def find_by_id(self, resource_id: str, service: ServiceName) -> AnyResource | None:
         """Return the service's resource with the given `exact_id`, or None if there is none."""
         own = (resource for resource in self.resources if resource.service == service)
         return next((resource for resource in own if resource.exact_id == resource_id), None)

@@ -96,7 +96,7 @@ class RunbookEntry(ActionResource):
         """Return the values that an action gives to the parameters."""
         return parse_parameter_values(action.arguments.get("parameters"))
 
-    def check_undo(self, others: Mapping[str, "RunbookEntry"]) -> None:
+    def check_undo(self, others: Mapping[str, RunbookEntry]) -> None:
         """Raise ValueError unless `undo` is a statement, or one of the service's runbooks that can take the values."""
         if self.undo in ("", *UNDO_STATEMENTS):
             return

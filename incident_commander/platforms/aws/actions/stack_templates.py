@@ -85,7 +85,7 @@ class StackTemplates:
             return change.updated(
                 {"evidence": f"The template cannot be read, because the role lacks {error.permission}."}
             )
-        except (Rejected, yaml.YAMLError, KeyError):
+        except Rejected, yaml.YAMLError, KeyError:
             return change.updated({"evidence": "The stack no longer exists, or its template cannot be parsed."})
         if not stack["StackStatus"].endswith("_COMPLETE"):  # The update may still be rolled back.
             return change.updated({"needs_person": False})

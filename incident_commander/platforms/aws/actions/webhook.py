@@ -12,7 +12,7 @@ import hashlib
 import hmac
 import time
 from collections.abc import Mapping
-from typing import ClassVar, Literal, NamedTuple, TypeVar
+from typing import ClassVar, Literal, NamedTuple
 
 import httpx
 from pydantic import BaseModel, Field, SecretStr, ValidationError
@@ -43,7 +43,6 @@ TOLERANCE_SECONDS = 300
 """The maximum difference between a signature's timestamp and the current time."""
 _MAX_RESPONSE_BYTES = 65_536
 _TIMEOUT_SECONDS = 20.0
-_Answer = TypeVar("_Answer", bound=BaseModel)
 _STATES = {"unknown": "untouched", "running": "working", "succeeded": "done", "failed": "failed"}
 
 
@@ -194,9 +193,9 @@ class SignedRequest(NamedTuple):
     timeout_seconds: float
 
 
-async def send_signed_request(
-    http: httpx.AsyncClient, request: SignedRequest, secret: SecretStr, form: type[_Answer]
-) -> _Answer:
+async def send_signed_request[Answer: BaseModel](
+    http: httpx.AsyncClient, request: SignedRequest, secret: SecretStr, form: type[Answer]
+) -> Answer:
     """Send a request, and return its answer. Raises AwsError."""
     method, url, key, body, timeout_seconds = request
     call = f"webhook:{method}"

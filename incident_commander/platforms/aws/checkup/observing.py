@@ -4,7 +4,6 @@ import threading
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from botocore.awsrequest import AWSResponse  # type: ignore[import-untyped]
 from botocore.model import OperationModel  # type: ignore[import-untyped]
@@ -20,8 +19,6 @@ from ..telemetry.place import LIMITS, AccountRegion
 from ..telemetry.state.documents import convert_to_json_value, evaluate_on_document
 from .contents import CONTENT_CHECKS
 from .results import CheckupFinding
-
-A = TypeVar("A", bound=BaseModel)
 
 _REQUEST = "incident_commander_checked_request"
 _MIN_FAILURE_STATUS = 300
@@ -121,7 +118,9 @@ class ObservedPlace(AccountRegion):
     def _in_region(self, region: str) -> AccountRegion:
         return ObservedPlace(self.stated_account, region, self._observer)
 
-    async def _bounded(self, service: str, operation: str, work: Callable[[], Awaitable[A]], seconds: float) -> A:
+    async def _bounded[A: BaseModel](
+        self, service: str, operation: str, work: Callable[[], Awaitable[A]], seconds: float
+    ) -> A:
         try:
             return await super()._bounded(service, operation, work, seconds)
         except AwsError as error:

@@ -26,7 +26,7 @@ class Symptom:
     start: datetime
 
     @classmethod
-    def of(cls, alert: AlertSignal, latest_start: datetime) -> "Symptom":
+    def of(cls, alert: AlertSignal, latest_start: datetime) -> Symptom:
         """Return the symptom behind an alert. Its series may show that it began before `latest_start`."""
         return cls(alert, min(latest_start, convert_epoch_to_utc(find_symptom_start(alert))))
 

@@ -43,7 +43,7 @@ class FrequentError:
     until: float
     text: str
 
-    def matching(self, wanted: Wanted) -> "LoggedError | None":
+    def matching(self, wanted: Wanted) -> LoggedError | None:
         """Return the error with the part of its text that a check looks for, or None if it has no such part."""
         excerpt = self._excerpt_at(wanted) if isinstance(wanted, re.Pattern) else self._excerpt_of_kind(wanted)
         if excerpt is None:

@@ -4,7 +4,6 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import TypeAlias, TypeVar
 
 from pydantic import JsonValue
 
@@ -14,10 +13,8 @@ from incident_commander.core.base import JsonObject
 
 from .recent_metrics import RecentMetrics
 
-Json: TypeAlias = "Mapping[str, Json] | Sequence[Json] | str | float | bool | None"
+type Json = Mapping[str, Json] | Sequence[Json] | str | float | bool | None
 """A JSON value that a type of resource builds. Unlike `JsonValue`, it accepts a `list[str]` as a value."""
-
-T = TypeVar("T")
 
 
 class UnexpectedAnswer(BadAnswer):
@@ -107,29 +104,29 @@ class Document:
         text = self.text(path)
         try:
             return datetime.fromisoformat(text).astimezone(UTC) if text else None
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             raise self.unexpected(path, "is not a time") from None
 
-    def child(self, path: str) -> "Document":
+    def child(self, path: str) -> Document:
         """Return a nested object. If it is absent, the result is empty, and counts as false."""
         return self._nested(path, self._one(path, dict, "an object") or {})
 
-    def children(self, path: str) -> list["Document"]:
+    def children(self, path: str) -> list[Document]:
         """Return all objects at a path."""
         return [self._nested(path, data) for data in self._all(path, dict, "an object")]
 
-    def first(self, path: str) -> "Document":
+    def first(self, path: str) -> Document:
         """Return the first object of a list, or an empty one."""
         return next(iter(self.children(path)), self._nested(path, {}))
 
-    def parsed(self, path: str) -> "Document":
+    def parsed(self, path: str) -> Document:
         """Return the object in a field that may hold it as JSON text, as policies do."""
         value = self.value(path)
         if not isinstance(value, str):
             return self.child(path)
         try:
             data = json.loads(value or "{}")
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             data = None
         if not isinstance(data, dict):
             raise self.unexpected(path, "is not a JSON object")
@@ -152,20 +149,20 @@ class Document:
             return _flatten_values([self._step(item, name, path) for item in value])
         raise self.unexpected(path, "is not inside an object")
 
-    def _one(self, path: str, expected: type[T], noun: str) -> T | None:
+    def _one[T](self, path: str, expected: type[T], noun: str) -> T | None:
         value = self.value(path)
         if value is None or isinstance(value, expected):
             return value
         raise self.unexpected(path, f"is not {noun}")
 
-    def _all(self, path: str, expected: type[T], noun: str) -> list[T]:
+    def _all[T](self, path: str, expected: type[T], noun: str) -> list[T]:
         values = _flatten_values([self.value(path)])
         fitting = [value for value in values if isinstance(value, expected)]
         if len(fitting) < len(values):
             raise self.unexpected(path, f"is not {noun}")
         return list(fitting)
 
-    def _nested(self, path: str, data: JsonObject) -> "Document":
+    def _nested(self, path: str, data: JsonObject) -> Document:
         return Document(data, self.where, self._call_of(path), self._full(path))
 
     def _call_of(self, path: str) -> str:

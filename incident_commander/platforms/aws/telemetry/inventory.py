@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
-from typing import TypeVar
 
 from pydantic import BaseModel, Field, ValidationError
 
@@ -49,9 +48,6 @@ MAX_DETAIL_CALLS = 300
 _MAX_TAGGED_RESOURCES = 10_000
 _STACKS = 25
 _TAGS = "the tags"
-
-T = TypeVar("T")
-A = TypeVar("A", bound=BaseModel)
 
 
 class InventoryCache:
@@ -105,7 +101,7 @@ class InventoryCache:
         gaps: list[Gap] = []
         unread: dict[str, Gap] = {}
 
-        async def part(read: Callable[[], Awaitable[tuple[T, ...]]], what: str) -> tuple[T, ...]:
+        async def part[T](read: Callable[[], Awaitable[tuple[T, ...]]], what: str) -> tuple[T, ...]:
             try:
                 return await read()
             except AwsError as error:
@@ -154,11 +150,11 @@ class InventoryCache:
             self._tagged_reads = await self.record(self.earlier.database, found)
         return found
 
-    async def _all(self, answer: type[A], service: str, operation: str, page: int = 0) -> A:
+    async def _all[A: BaseModel](self, answer: type[A], service: str, operation: str, page: int = 0) -> A:
         sizes: dict[str, object] = {"MaxItems": _MAX_TAGGED_RESOURCES, **({"PageSize": page} if page else {})}
         return await self._place.read_all(answer, service, operation, {"PaginationConfig": sizes}, LISTING_SECONDS)
 
-    async def _tags(self) -> tuple["_TaggedResource", ...]:
+    async def _tags(self) -> tuple[_TaggedResource, ...]:
         found = await self._all(_Tagged, "resourcegroupstaggingapi", "GetResources", page=100)
         return found.resource_tag_mapping_list
 
@@ -189,7 +185,7 @@ def _topology_gaps(calls: CallRound, place: AccountRegion) -> list[Gap]:
 
 
 def _list_identifiers(
-    survey: AccountSurvey, tagged: Iterable["_TaggedResource"], stacked: Iterable[StackResource]
+    survey: AccountSurvey, tagged: Iterable[_TaggedResource], stacked: Iterable[StackResource]
 ) -> list[str]:
     """Return the names and ARNs of the resources that AWS has listed, unlike those that a configuration mentions."""
     listed = (name for id, entry in survey.entries.items() if entry.is_listed for name in (id, entry.name))
@@ -225,7 +221,7 @@ def _with_joined_parts(names: AwsServiceNames, state: AccountSnapshot) -> AwsSer
 def _build_inventory(survey: AccountSurvey) -> AwsInventory:
     """Return the resources that the readers of metrics, logs and changes need."""
 
-    def of(key: str, model: type[A]) -> tuple[A, ...]:
+    def of[A: BaseModel](key: str, model: type[A]) -> tuple[A, ...]:
         return tuple(item for entry in survey.of(key) if (item := _validate_entry(entry, model)) is not None)
 
     return AwsInventory(
@@ -238,7 +234,7 @@ def _build_inventory(survey: AccountSurvey) -> AwsInventory:
     )
 
 
-def _validate_entry(entry: ResourceEntry, model: type[A]) -> A | None:
+def _validate_entry[A: BaseModel](entry: ResourceEntry, model: type[A]) -> A | None:
     """Return a listed resource as a model. If it does not fit, note the field in the entry and return None."""
     try:
         return model.model_validate(entry.item)

@@ -78,7 +78,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
         """List the log groups again. Raises AwsError."""
         await self._groups.refresh(None, self._list_groups)
 
-    async def _list_groups(self) -> "_Groups":
+    async def _list_groups(self) -> _Groups:
         return await self._place.read_all(
             _Groups, "logs", "DescribeLogGroups", {"PaginationConfig": {"MaxItems": 3000}}
         )
@@ -100,7 +100,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
             await self._page(groups[0], start, end, source, [])
             await self._query(groups, start, end, source, [])
 
-    async def _readable(self, listed: "_Groups") -> tuple[CloudWatchLogGroup, ...]:
+    async def _readable(self, listed: _Groups) -> tuple[CloudWatchLogGroup, ...]:
         # Logs Insights cannot query the class DELIVERY, and one such group would fail its whole batch.
         names = (each.log_group_name for each in listed.log_groups if each.log_group_class != "DELIVERY")
         return choose_log_groups(names, await self._inventory.inventory())
@@ -227,7 +227,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
         return mark_logs_as_sample(records) if answer.next_token else records
 
 
-def _convert_events(events: Sequence["_Event"], group: CloudWatchLogGroup, source: str) -> list[LogRecord]:
+def _convert_events(events: Sequence[_Event], group: CloudWatchLogGroup, source: str) -> list[LogRecord]:
     return [
         _line(event.message, at, group, event.log_stream_name, source)
         for event in events
@@ -236,18 +236,18 @@ def _convert_events(events: Sequence["_Event"], group: CloudWatchLogGroup, sourc
 
 
 def _records(
-    rows: Sequence[Sequence["_Field"]], groups: Mapping[str, CloudWatchLogGroup], source: str
+    rows: Sequence[Sequence[_Field]], groups: Mapping[str, CloudWatchLogGroup], source: str
 ) -> list[LogRecord]:
     return [record for row in rows if (record := _record(row, groups, source)) is not None]
 
 
-def _record(row: Sequence["_Field"], groups: Mapping[str, CloudWatchLogGroup], source: str) -> LogRecord | None:
+def _record(row: Sequence[_Field], groups: Mapping[str, CloudWatchLogGroup], source: str) -> LogRecord | None:
     """Convert a result row to a log record. Return None if a required field is missing."""
     fields = {each.field: each.value for each in row}
     group = groups.get(fields.get("@log", "").partition(":")[2])
     try:
         at = datetime.fromisoformat(fields["@timestamp"]).replace(tzinfo=UTC)
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return None
     if group is None or not fields.get("@message"):
         return None

@@ -4,7 +4,6 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from datetime import datetime
-from typing import Generic, TypeVar
 
 from incident_commander.core.telemetry import Window, convert_epoch_to_utc
 from incident_commander.telemetry.ttl_cache import TtlCache
@@ -12,12 +11,10 @@ from incident_commander.telemetry.ttl_cache import TtlCache
 from .inventory import InventoryCache
 from .place import AccountRegion
 
-T = TypeVar("T")
-
 _SECONDS = 60
 
 
-class WindowReader(ABC, Generic[T]):
+class WindowReader[T](ABC):
     """Reads one kind of telemetry from an account and region.
 
     Results are cached, because several stages of an incident response read the same window.
@@ -48,5 +45,5 @@ def convert_unix_seconds(seconds: float) -> datetime | None:
     """Convert Unix seconds to a time. Return None if they are out of range."""
     try:
         return convert_epoch_to_utc(seconds)
-    except (ValueError, OverflowError, OSError):
+    except ValueError, OverflowError, OSError:
         return None

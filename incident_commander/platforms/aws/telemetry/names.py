@@ -97,9 +97,7 @@ class AwsServiceNames:
     readable: Mapping[str, ServiceName] = field(default_factory=dict)
     earlier: Mapping[ServiceName, ServiceName] = field(default_factory=dict)
     place: tuple[str, str] | None = None
-    elsewhere: Callable[[str, str], "AwsServiceNames | None"] = field(
-        default=lambda account, region: None, compare=False
-    )
+    elsewhere: Callable[[str, str], AwsServiceNames | None] = field(default=lambda account, region: None, compare=False)
 
     def of(self, own: str, cluster: str = "") -> ServiceName:
         """Return the name of the service that a resource belongs to.

@@ -4,7 +4,6 @@ import asyncio
 import json
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
-from typing import TypeVar
 
 from pydantic import BaseModel
 
@@ -29,8 +28,6 @@ from incident_commander.telemetry.ttl_cache import CachedClient
 
 from ..resource_types import list_resource_reads
 from .write_events import WriteEventReader
-
-A = TypeVar("A", bound=BaseModel)
 
 LIMITS = AwsCallLimits(connect_seconds=3.0, read_seconds=10.0, reads=3, threads=64)
 CALL_SECONDS = 12.0
@@ -102,14 +99,14 @@ class AccountRegion(CachedClient):
         self.write_events = WriteEventReader()
         self._home: AccountRegion | None = None
 
-    def home(self) -> "AccountRegion":
+    def home(self) -> AccountRegion:
         """Return the same account in the region of its global services, such as IAM. That may be this place."""
         region = Where(region=self.region).home_region
         if region != self.region and self._home is None:
             self._home = self._in_region(region)
         return self._home or self
 
-    def _in_region(self, region: str) -> "AccountRegion":
+    def _in_region(self, region: str) -> AccountRegion:
         return AccountRegion(self._expected, region, self._aws.in_region(region), self._call_seconds)
 
     @property
@@ -123,7 +120,7 @@ class AccountRegion(CachedClient):
         return self._expected is not None and self._expected.role is not None
 
     @contextmanager
-    def limited_to(self, actions: Sequence[str]) -> Iterator["AccountRegion"]:
+    def limited_to(self, actions: Sequence[str]) -> Iterator[AccountRegion]:
         """Yield this place with circuit breakers of its own. If it has a role, that is limited to some IAM actions."""
         if not self.has_role:
             yield AccountRegion(self._expected, self.region, self._aws, self._call_seconds)
@@ -138,7 +135,9 @@ class AccountRegion(CachedClient):
         account = self._account or (self._expected.id if self._expected is not None else "")
         return f"{account}, {self.region}" if account else self.region
 
-    async def read(self, answer: type[A], service: str, operation: str, parameters: Mapping[str, object]) -> A:
+    async def read[A: BaseModel](
+        self, answer: type[A], service: str, operation: str, parameters: Mapping[str, object]
+    ) -> A:
         """Call a read-only operation.
 
         Raises:
@@ -148,7 +147,7 @@ class AccountRegion(CachedClient):
             service, operation, lambda: self._aws.read(answer, service, operation, parameters), self._call_seconds
         )
 
-    async def read_all(
+    async def read_all[A: BaseModel](
         self,
         answer: type[A],
         service: str,
@@ -225,7 +224,9 @@ class AccountRegion(CachedClient):
             return "check the network, the service's status and AWS_ENDPOINT_URL"
         return "check the resource named in the error"
 
-    async def _bounded(self, service: str, operation: str, work: Callable[[], Awaitable[A]], seconds: float) -> A:
+    async def _bounded[A: BaseModel](
+        self, service: str, operation: str, work: Callable[[], Awaitable[A]], seconds: float
+    ) -> A:
         call = f"{service}:{operation}"
         breaker = self._breakers.setdefault(service, self._new_breaker())
         places = self._places.setdefault(

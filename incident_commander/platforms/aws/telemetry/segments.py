@@ -70,7 +70,7 @@ class Segment(BaseModel):
     aws: _Aws = _Aws()
     sql: _Sql = _Sql()
     cause: _Cause | str = _Cause()
-    subsegments: tuple["Segment", ...] = Field(default=())
+    subsegments: tuple[Segment, ...] = Field(default=())
 
 
 def convert_xray_segments(

@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TypeVar
 
 from incident_commander.core.alert import Alert
 from incident_commander.core.aws.account import AccountSnapshot
@@ -60,8 +59,6 @@ from .topology import AwsTopology, add_topology_names
 from .unsupported_types import count_unsupported_types
 from .xray import ServiceGraph, XRayTraces
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, slots=True)
 class AwsAt:
@@ -88,7 +85,7 @@ class AwsAt:
     record_discovery: Callable[[AwsAccount, Database, AwsInventory], Awaitable[list[ExtraRead]]] | None = None
 
 
-def create_aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
+def create_aws_sources(at: AwsAt) -> tuple[AwsSource, ...]:
     """Create a source for each account and region, without making a network call.
 
     Raises:
@@ -272,7 +269,7 @@ class AwsSource(AwsScan, TrackedSource):
         """Cancel running reads and close the AWS client."""
         self._place.close()
 
-    async def _noted(self, signal: Signal, reading: Awaitable[T]) -> T:
+    async def _noted[T](self, signal: Signal, reading: Awaitable[T]) -> T:
         try:
             found = await reading
         except SourceUnavailable as error:

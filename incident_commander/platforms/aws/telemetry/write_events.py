@@ -57,7 +57,7 @@ class TrailEvent(Pascal):
         """The CloudTrail record. If it is not valid JSON, it has only the fields that the event repeats."""
         try:
             read: JsonValue = json.loads(self.cloud_trail_event or "{}")
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             read = {}
         known: JsonObject = {"eventID": self.event_id, "eventName": self.event_name, "eventSource": self.event_source}
         return (read if isinstance(read, dict) else {}) | known
@@ -118,7 +118,7 @@ class WriteEvents:
             if not (event.is_routine and event.event_name in self.skipped)
         }
 
-    def include(self, other: "WriteEvents", start: datetime, end: datetime) -> None:
+    def include(self, other: WriteEvents, start: datetime, end: datetime) -> None:
         """Add the events of another reading that lie between two times."""
         self.skipped |= other.skipped
         self.add(event for event in other.by_id.values() if start <= event.event_time <= end)

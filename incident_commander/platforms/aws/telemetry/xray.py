@@ -121,7 +121,7 @@ class XRayTraces(WindowReader[tuple[Span, ...]]):
         step = max(1, -(-len(found) // most))
         return [each.id for each in found[::step]]
 
-    async def _traces(self, ids: Sequence[str]) -> tuple["_Trace", ...]:
+    async def _traces(self, ids: Sequence[str]) -> tuple[_Trace, ...]:
         return (await self._place.read_all(_Traces, "xray", "BatchGetTraces", {"TraceIds": list(ids)})).traces
 
 

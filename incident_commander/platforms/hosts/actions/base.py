@@ -3,7 +3,7 @@
 from abc import abstractmethod
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from incident_commander.core.base import JsonObject, ServiceName
 from incident_commander.core.diagnosis.findings import Defect, DefectFix
@@ -49,10 +49,7 @@ class HostFix(FixCandidate):
         return all(order.arguments.get(name, value) == value for name, value in self.arguments.items())
 
 
-Fix = TypeVar("Fix", bound=HostFix)
-
-
-class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
+class HostAction[Fix: HostFix](PlatformAction[Fix, Fix, "Fleet"]):
     """An action that the host probe runs, on one host after another.
 
     A subclass lists its uses, and this class adds those that a host's policy file blocks, and plans them.
@@ -198,7 +195,7 @@ class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
         failed = find_failed_units(fix.service, case.observations)
         return Rating(SHOWN, failed[0].state_text) if failed else Rating(PLAUSIBLE, fix.sign)
 
-    def create_operation(self, action: Action, target: "Fleet") -> "HostRollout":
+    def create_operation(self, action: Action, target: Fleet) -> HostRollout:
         from .operation import HostRollout
 
         return HostRollout(action, target, self.build_request)
@@ -213,13 +210,13 @@ class HostAction(PlatformAction[Fix, Fix, "Fleet"]):
         return build_host_action_checks(action, spec, context.telemetry, context.relieved, is_down=is_down)
 
 
-def apply_to_defect(fix: Fix, defect: Defect) -> Fix:
+def apply_to_defect[Fix: HostFix](fix: Fix, defect: Defect) -> Fix:
     """Return a use as the cure of a defect."""
     cures = tuple(cure for cure in defect.cures if cure in fix.cures)
     return replace(fix, sign=defect.what, since=defect.since, defect=defect, cures=cures)
 
 
-def mark_blocked(fix: Fix, setting: str) -> Fix:
+def mark_blocked[Fix: HostFix](fix: Fix, setting: str) -> Fix:
     """Return a use that its host refuses until a setting is changed."""
     return replace(fix, blocked_by=setting, refusal=f"The host does not allow this fix. {setting}")
 

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
-from typing import TypeVar
 
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.fixes.plan import Action, HostStep
@@ -22,7 +21,6 @@ MAX_DETAIL_CHARACTERS = 800
 """How much of a host's own words a receipt quotes."""
 
 _FAILED = ("reverted", "failed", "interrupted")
-_Result = TypeVar("_Result")
 
 
 class Statuses(Value):
@@ -156,7 +154,7 @@ class HostRollout:
         return self._build_request(self._action, step)
 
 
-async def _naming(host: ListedHost, request: Awaitable[_Result]) -> _Result:
+async def _naming[Result](host: ListedHost, request: Awaitable[Result]) -> Result:
     """Await a request to a host. If it fails, add the host's name and the remedy to the error."""
     try:
         return await request

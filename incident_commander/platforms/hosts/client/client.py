@@ -7,7 +7,7 @@ import zlib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Literal, Protocol, TypeVar
+from typing import Literal, Protocol
 
 from pydantic import ValidationError
 
@@ -30,7 +30,6 @@ from ..probe.limits import MAX_LOGS_PER_REQUEST, MAX_REQUEST_CHARACTERS, MAX_TIM
 from ..probe.protocol import MODE_REFUSAL
 
 Mode = Literal["read", "act"]
-AnswerType = TypeVar("AnswerType", bound=ProbeAnswer)
 
 MAX_NAMES_CHARACTERS = MAX_REQUEST_CHARACTERS * 3 // 4 - 200
 """The room for the names of logs in one request, after base64 and the other fields have taken theirs."""
@@ -117,7 +116,9 @@ class ProbeClient:
         """Start an action, unless its token has been used. `OPERATIONS` in `probe/protocol.py` lists the fields."""
         return await self._ask("act", request, ActionStatus)
 
-    async def _ask(self, mode: Mode, request: JsonObject, expected: type[AnswerType]) -> AnswerType:
+    async def _ask[AnswerType: ProbeAnswer](
+        self, mode: Mode, request: JsonObject, expected: type[AnswerType]
+    ) -> AnswerType:
         line = base64.b64encode(json.dumps(request).encode()).decode()
         if len(line) > MAX_REQUEST_CHARACTERS:  # Systems Manager would quote the request in its error.
             raise ProbeFailed("the request is too long for its probe", "make the change smaller", nothing_done=True)
@@ -168,7 +169,7 @@ class Fleet(Protocol):
         """Return the hosts, without contacting any. The result is Incomplete if some could not be listed."""
 
 
-def read_answer(output: str, expected: type[AnswerType]) -> AnswerType:
+def read_answer[AnswerType: ProbeAnswer](output: str, expected: type[AnswerType]) -> AnswerType:
     """Decode the last line of a probe's output. Earlier lines may come from a login script.
 
     Raises:

@@ -20,7 +20,7 @@ def parse_public_key(line: str) -> str:
         raise ValueError(problem)
     try:
         key = serialization.load_ssh_public_key(keys[0].encode())
-    except (ValueError, UnsupportedAlgorithm):
+    except ValueError, UnsupportedAlgorithm:
         raise ValueError(problem) from None
     return key.public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).decode()
 
@@ -42,5 +42,5 @@ def derive_public_key(private_key_file: Path) -> str:
         # Validating an RSA key takes a third of a second, and only ssh signs with it.
         key = load(content, None, unsafe_skip_rsa_key_validation=True)
         return key.public_key().public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).decode()
-    except (TypeError, ValueError, UnsupportedAlgorithm):
+    except TypeError, ValueError, UnsupportedAlgorithm:
         raise ValueError(f"{private_key_file} is not a private SSH key without a passphrase") from None

@@ -73,7 +73,7 @@ async def _explain_no_ssh_server(address: SshAddress, ip: str) -> str:
     try:
         async with asyncio.timeout(MAX_CONNECT_SECONDS):
             await reader.readuntil(b"SSH-")
-    except (OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError):
+    except OSError, asyncio.IncompleteReadError, asyncio.LimitOverrunError:
         return f"Port {port} of {host} does not answer as an SSH server. Enter the port that the command printed."
     finally:
         writer.close()

@@ -54,7 +54,7 @@ class FirewallRuleset:
         chains = (rules for chain, rules in self.chains.items() if chain[:2] == (place.tool, place.table))
         return [rule for rules in chains for rule in rules]
 
-    def apply_changes(self, changes: Sequence[FirewallChange], *, is_undo: bool = False) -> "FirewallRuleset":
+    def apply_changes(self, changes: Sequence[FirewallChange], *, is_undo: bool = False) -> FirewallRuleset:
         """Return the ruleset with the changes of one sample, or without them. It may have some of them already."""
         chains, sets = dict(self.chains), dict(self.sets)
         adding = "removed" if is_undo else "added"

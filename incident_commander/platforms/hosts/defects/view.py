@@ -50,7 +50,7 @@ class HostView:
             if component := self.state.service_named(service.name):
                 yield service, component
 
-    def list_fleet_views(self) -> list["HostView"]:
+    def list_fleet_views(self) -> list[HostView]:
         """Return a view of each host that has reported, including this one."""
         return [replace(self, state=host, report=host.report) for host in self.telemetry.hosts if host.report]
 

@@ -1,7 +1,6 @@
 """Converts the times in a host's report from the host's clock to the server's."""
 
 from datetime import datetime, timedelta
-from typing import TypeVar
 
 from pydantic import BaseModel
 
@@ -9,8 +8,6 @@ from incident_commander.core.hosts import DiskSample, HostCertificate, HostSampl
 
 MAX_IGNORED_OFFSET_SECONDS = 2.0
 """A smaller difference between two clocks cannot be told from the time that an answer takes."""
-
-T = TypeVar("T")
 
 
 def estimate_clock_offset(host_time: datetime, sent: datetime, received: datetime, earlier_offset: float) -> float:
@@ -25,7 +22,7 @@ def estimate_clock_offset(host_time: datetime, sent: datetime, received: datetim
     return float(round(least))  # The probe reads its clock last.
 
 
-def convert_to_server_clock(value: T, offset_seconds: float) -> T:
+def convert_to_server_clock[T](value: T, offset_seconds: float) -> T:
     """Return a report, or a part of one, with its times converted. Raises OverflowError for an absurd time."""
     return _shift_times(value, timedelta(seconds=-offset_seconds)) if offset_seconds else value  # type: ignore[return-value]
 

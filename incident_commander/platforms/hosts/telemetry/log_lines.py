@@ -75,7 +75,7 @@ def _of_journal(text: str, unit: str) -> ParsedLine:
     try:
         fields = json.loads(text)
         return parse_journal_entry({**fields, "SYSLOG_IDENTIFIER": unit})
-    except (ValueError, TypeError, RecursionError):  # It was cut off, so it is kept as text.
+    except ValueError, TypeError, RecursionError:  # It was cut off, so it is kept as text.
         return ParsedLine(None, text)
 
 

@@ -5,7 +5,6 @@ import logging
 import posixpath
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from pydantic import Field, JsonValue
 
@@ -20,8 +19,6 @@ from ..client.errors import KubeError
 from ..client.redaction import Redactor
 from ..owners.managed_change import ManagedChange
 from ..owners.ownership import AWAITS_HELM, WholeObject, build_handover
-
-T = TypeVar("T", bound=Object)
 
 log = logging.getLogger(__name__)
 
@@ -42,11 +39,11 @@ class KubernetesTarget:
         """The object's name in the journal."""
         return f"kubernetes {self.kube.name} {self.resource} {f'{self.namespace}/{self.name}'.lstrip('/')}"
 
-    async def get(self, kind: type[T]) -> T:
+    async def get[T: Object](self, kind: type[T]) -> T:
         """Fetch the object from the cluster."""
         return await self.kube.get(kind, self.resource, self.namespace, self.name)
 
-    async def find(self, kind: type[T]) -> T | None:
+    async def find[T: Object](self, kind: type[T]) -> T | None:
         """Fetch the object from the cluster, or return None if it was deleted."""
         try:
             return await self.get(kind)
@@ -55,7 +52,7 @@ class KubernetesTarget:
                 raise
             return None
 
-    async def fetch_selected(self, kind: type[T], resource: str, workload: Workload) -> list[T]:
+    async def fetch_selected[T: Object](self, kind: type[T], resource: str, workload: Workload) -> list[T]:
         """Return the objects that match a workload's label selector."""
         labels = ",".join(f"{key}={value}" for key, value in workload.spec.selector.match_labels.items())
         return (await self.kube.fetch_list(kind, resource, self.namespace, labelSelector=labels)).items
@@ -83,7 +80,7 @@ class ObjectState(Value):
     change: ManagedChange | None = Field(default=None, exclude_if=lambda change: change is None)
 
 
-class KubernetesOperation(ABC, Generic[T]):
+class KubernetesOperation[T: Object](ABC):
     """One action on one Kubernetes object. It implements the journal's `RunningOperation` interface."""
 
     kind: type[T]

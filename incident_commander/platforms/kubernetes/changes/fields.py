@@ -125,7 +125,7 @@ def summarise_last_applied(item: Object) -> str:
         applied = json.loads(item.metadata.annotations[LAST_APPLIED])
         applied.get("spec", {}).pop("template", None)
         earlier = _read_fields(item.kind, applied)
-    except (ValueError, AttributeError, TypeError, RecursionError):
+    except ValueError, AttributeError, TypeError, RecursionError:
         return ""  # Anyone who may edit the object can write anything there.
     present = _read_fields(item.kind, item.model_dump(mode="json", by_alias=True, exclude={"spec": {"template"}}))
     changed = {
@@ -138,7 +138,7 @@ def read_last_applied(item: Object) -> dict[str, str]:
     """Return the values that `summarise_last_applied` kept in a snapshot, by their paths."""
     try:
         return {path: str(text) for path, text in json.loads(item.metadata.annotations.get(APPLIED, "{}")).items()}
-    except (ValueError, AttributeError, RecursionError):
+    except ValueError, AttributeError, RecursionError:
         return {}
 
 

@@ -1,13 +1,9 @@
 """Defines the list and status responses of the Kubernetes API. The objects are defined in `core/kubernetes`."""
 
-from typing import Generic, TypeVar
-
 from incident_commander.core.kubernetes import Metadata, Object, Part
 
-T = TypeVar("T", bound=Object)
 
-
-class ObjectPage(Part, Generic[T]):
+class ObjectPage[T: Object](Part):
     metadata: Metadata
     items: list[T]
 

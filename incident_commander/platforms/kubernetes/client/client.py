@@ -5,7 +5,7 @@ import time
 from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from importlib import import_module
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 from urllib.parse import quote, urlsplit
 
 from pydantic import BaseModel, JsonValue, ValidationError
@@ -20,8 +20,6 @@ from .rights import ACCESS_REVIEW_PATH, NOT_NAMESPACED, format_rbac_rule, get_ap
 if TYPE_CHECKING:
     from .transport import KubernetesTransport
 
-M = TypeVar("M", bound=BaseModel)
-T = TypeVar("T", bound=Object)
 
 PAGE = 500
 _THREADS = 16
@@ -58,11 +56,11 @@ class Kube:
         """A message for each kubeconfig field that is ignored. The list is empty until the first request."""
         return self._transport.connection.ignored if self._transport else ()
 
-    async def get(self, kind: type[T], resource: str, namespace: str, name: str) -> T:
+    async def get[T: Object](self, kind: type[T], resource: str, namespace: str, name: str) -> T:
         """Fetch one object by name."""
         return self.parse_body(kind, await self.request("get", resource, namespace, name))
 
-    async def fetch_list(self, kind: type[T], resource: str, namespace: str, **query: str) -> ObjectPage[T]:
+    async def fetch_list[T: Object](self, kind: type[T], resource: str, namespace: str, **query: str) -> ObjectPage[T]:
         """Fetch all pages of a list. If the list expires before its last page, retry once from the first page."""
         try:
             return await self._pages(kind, resource, namespace, query)
@@ -168,7 +166,7 @@ class Kube:
             f"{what} failed with {status}: {said}", remedy, status, nothing_done=status < 500, denied=denied
         )
 
-    def parse_body(self, kind: type[M], body: bytes) -> M:
+    def parse_body[M: BaseModel](self, kind: type[M], body: bytes) -> M:
         """Parse a response body as the given type."""
         try:
             return kind.model_validate_json(body)
@@ -183,7 +181,9 @@ class Kube:
         if self._transport is not None:
             self._transport.close()
 
-    async def _pages(self, kind: type[T], resource: str, namespace: str, query: Mapping[str, str]) -> ObjectPage[T]:
+    async def _pages[T: Object](
+        self, kind: type[T], resource: str, namespace: str, query: Mapping[str, str]
+    ) -> ObjectPage[T]:
         items: list[T] = []
         asked = {**query, "limit": str(PAGE)}
         while True:
@@ -208,7 +208,7 @@ class Kube:
                 break
         return status, body
 
-    async def _connected(self, rejected: "KubernetesTransport | None") -> "KubernetesTransport":
+    async def _connected(self, rejected: KubernetesTransport | None) -> KubernetesTransport:
         asked_at = time.monotonic()
         async with self._connecting:
             if self._transport is None or self._transport is rejected or time.monotonic() >= self._renew_at:

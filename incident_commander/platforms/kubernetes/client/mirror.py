@@ -2,7 +2,6 @@
 
 import logging
 import time
-from typing import Generic, TypeVar
 
 from incident_commander.core.kubernetes import Object, Part
 
@@ -10,7 +9,6 @@ from .client import PAGE, Kube
 from .errors import KubeError
 
 log = logging.getLogger(__name__)
-T = TypeVar("T", bound=Object)
 
 _LIST_SECONDS = 300.0
 """The time after which the full list is fetched again, because the server discards older changes."""
@@ -21,11 +19,11 @@ class _Notice(Part):
     object: Object
 
 
-class _Changed(Part, Generic[T]):
+class _Changed[T: Object](Part):
     object: T
 
 
-class ObjectMirror(Generic[T]):
+class ObjectMirror[T: Object]:
     """A local copy of the objects of one resource type, in one namespace or in all namespaces."""
 
     def __init__(self, kube: Kube, kind: type[T], resource: str, namespace: str) -> None:

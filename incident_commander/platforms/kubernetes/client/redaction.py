@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable
 from dataclasses import replace
 from functools import cache, partial
-from typing import TypeVar
+from typing import Any
 
 from pydantic import ValidationError
 
@@ -39,9 +39,6 @@ from .variables import Redactor, Redactors
 
 __all__ = ["Redactor", "Redactors", "is_setting", "redact_cluster_state"]
 
-P = TypeVar("P", bound=Part)
-T = TypeVar("T", bound=PodTemplate)
-M = TypeVar("M", bound=Metadata)
 
 _VARIANT = "incident-commander/variant"
 """An annotation that distinguishes pod templates of a workload that would be identical after redaction."""
@@ -126,11 +123,11 @@ class _Redaction:
         metadata = _replace_fields(pod.metadata, annotations={**pod.metadata.annotations, _VARIANT: str(variant)})
         template = _replace_fields(pod, metadata=metadata).model_dump(mode="json", by_alias=True, exclude_defaults=True)
         # A copy would keep the cached `pod`, with its secrets.
-        return WorkloadSpec.model_construct(
-            **{name: getattr(spec, name) for name in WorkloadSpec.model_fields} | {"template": template}
-        )
+        fields: dict[str, Any] = {name: getattr(spec, name) for name in WorkloadSpec.model_fields}
+        fields["template"] = template
+        return WorkloadSpec.model_construct(**fields)
 
-    def _template(self, pod: T, scope: str) -> T:
+    def _template[T: PodTemplate](self, pod: T, scope: str) -> T:
         containers = {
             name: tuple(self._container(each, scope) for each in getattr(pod.spec, name))
             for name in ("containers", "init_containers")
@@ -158,7 +155,7 @@ class _Redaction:
         return seen.setdefault(value, len(seen) + 1)
 
 
-def _metadata(metadata: M) -> M:
+def _metadata[M: Metadata](metadata: M) -> M:
     kept = {key: redact_secrets(text) for key, text in metadata.annotations.items() if _READ_ANNOTATIONS.fullmatch(key)}
     if path := metadata.annotations.get(_HEALTH_CHECK_PATH):
         kept[_HEALTH_CHECK_PATH] = _hide_query(path)
@@ -182,7 +179,7 @@ def _probe(probe: ContainerProbe) -> ContainerProbe:
     return _replace_fields(probe, http_get=_replace_fields(probe.http_get, path=_hide_query(probe.http_get.path)))
 
 
-def _with_messages(part: P, redact: Callable[[str], str]) -> P:
+def _with_messages[P: Part](part: P, redact: Callable[[str], str]) -> P:
     fields = vars(part)
     changes: dict[str, object] = {"message": redact(fields["message"])} if fields.get("message") else {}
     for name in _WITH_MESSAGES:
@@ -194,7 +191,7 @@ def _with_messages(part: P, redact: Callable[[str], str]) -> P:
     return _replace_fields(part, **changes) if changes else part
 
 
-def _replace_fields(part: P, /, **fields: object) -> P:
+def _replace_fields[P: Part](part: P, /, **fields: object) -> P:
     """Return a copy of the part with the given field values, or the part itself if nothing would change."""
     now = vars(part)
     for name, value in fields.items():

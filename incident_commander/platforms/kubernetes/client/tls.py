@@ -17,7 +17,7 @@ def decode_certificates(data: str) -> bytes:
     """Return the PEM certificates in a base64 text, and nothing else that it contains. Raises ValueError."""
     try:
         certificates = x509.load_pem_x509_certificates(base64.b64decode(data))
-    except (ValueError, x509.InvalidVersion):
+    except ValueError, x509.InvalidVersion:
         raise ValueError("it is not a PEM certificate in base64; copy the whole value from a kubeconfig") from None
     return b"".join(certificate.public_bytes(_PEM) for certificate in certificates)
 
@@ -26,7 +26,7 @@ def decode_private_key(data: str) -> PrivateKeyTypes:
     """Return the private key in a base64 text. Raises ValueError."""
     try:
         return serialization.load_pem_private_key(base64.b64decode(data), password=None)
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         raise ValueError("it is not an unencrypted PEM key in base64; copy the whole value from a kubeconfig") from None
 
 

@@ -40,7 +40,7 @@ class Redactors:
     def __call__(self, service: ServiceName, text: str) -> str:
         return self.of_service(service)(text)
 
-    def of_service(self, service: ServiceName) -> "Redactor":
+    def of_service(self, service: ServiceName) -> Redactor:
         if service not in self._made:
             self._made[service] = Redactor(self._containers.get(service, ()))
         return self._made[service]

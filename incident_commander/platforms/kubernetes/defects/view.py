@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
-from typing import TypeVar, cast
+from typing import cast
 
 from incident_commander.core.base import ServiceName
 from incident_commander.core.kubernetes import (
@@ -29,9 +29,6 @@ from incident_commander.diagnosis.first_symptoms import FirstSymptoms
 from .addresses import CalledAddress, find_pod_addresses
 from .names import SimilarNameIndex
 from .provisioning import is_leaving
-
-T = TypeVar("T", bound=Object)
-Index = TypeVar("Index")
 
 _HOST = re.compile(r"(?://|lookup )([a-z][a-z0-9-]*)|(?<![\w./-])([a-z][a-z0-9-]*)(?:\.[a-z0-9.-]+)?:\d{2,5}\b")
 _MAX_SEARCHED_LINES = 200
@@ -66,7 +63,7 @@ class InspectedCluster:
     _names: dict[str, SimilarNameIndex] = field(default_factory=dict, init=False)
     _indexes: dict[object, object] = field(default_factory=dict, init=False)
 
-    def index(self, build: Callable[["InspectedCluster"], Index]) -> Index:
+    def index[Index](self, build: Callable[[InspectedCluster], Index]) -> Index:
         """Return an index that another module defines, and build it only once."""
         if build not in self._indexes:
             self._indexes[build] = build(self)
@@ -129,11 +126,11 @@ class InspectedCluster:
         """The services that have an alert or are called by another service."""
         return self.alerting.union(*self.dependencies.values())
 
-    def find(self, kind: type[T], namespace: str, name: str) -> T | None:
+    def find[T: Object](self, kind: type[T], namespace: str, name: str) -> T | None:
         """Return the object with this kind, namespace and name, or None."""
         return cast(T | None, self._by_name.get((kind.kind, namespace), {}).get(name))
 
-    def inside(self, kind: type[T], namespace: str) -> list[T]:
+    def inside[T: Object](self, kind: type[T], namespace: str) -> list[T]:
         """Return the objects of one kind in a namespace."""
         return cast(list[T], [*self._by_name.get((kind.kind, namespace), {}).values()])
 

@@ -14,7 +14,7 @@ from incident_commander.core.telemetry import Change, Gap, GitOps
 from incident_commander.diagnosis.changes.reverting import COMMIT
 from incident_commander.telemetry.repositories.revisions import find_deployed_revision
 
-from ..client.client import Kube, T
+from ..client.client import Kube
 from ..client.errors import KubeError
 
 _ARGO_NAMESPACE = "argocd"
@@ -97,7 +97,7 @@ async def add_gitops_commits(kube: Kube, changes: Sequence[Change]) -> tuple[lis
     return found, tuple(Gap(signal="details", reason=each.reason, remedy=each.remedy) for each in errors.values())
 
 
-async def fetch_gitops_object(kube: Kube, model: type[T], kind: str, path: str) -> T | None:
+async def fetch_gitops_object[T: Object](kube: Kube, model: type[T], kind: str, path: str) -> T | None:
     """Fetch an object of Argo CD or Flux. Return None if it does not exist or access is denied. Raises KubeError."""
     if (named := _NAME.fullmatch(path)) is None:
         return None

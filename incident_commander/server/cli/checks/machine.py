@@ -144,7 +144,7 @@ def _ledger_key(settings: Settings) -> tuple[HealthRow, ...]:
         asyncio.run(check())
     except LedgerKeyUnusable as error:
         return (HealthRow(name="ledger key", state="down", detail=str(error)),)
-    except (BadSettings, SQLAlchemyError, DatabaseUnusable, UnsupportedDatabase):
+    except BadSettings, SQLAlchemyError, DatabaseUnusable, UnsupportedDatabase:
         return ()  # other rows report these, and the first start creates the schema
     return ()
 

@@ -1,7 +1,5 @@
 """Forwards MCP requests from stdio to a server's HTTP endpoint, which provides the tools and checks all permissions."""
 
-from typing import TypeVar
-
 import httpx
 from mcp import MCPError, types
 from mcp.server import Server
@@ -11,8 +9,6 @@ from pydantic import BaseModel
 from incident_commander.core.access.identity import NAME_HEADER
 from incident_commander.core.release import RELEASE
 from incident_commander.core.utilities.http import create_http_client, describe_http_failure
-
-R = TypeVar("R", bound=BaseModel)
 
 _TIMEOUT = httpx.Timeout(180, connect=10)
 _HEADERS = {"Accept": "application/json, text/event-stream", "MCP-Protocol-Version": "2025-11-25", NAME_HEADER: "mcp"}
@@ -38,7 +34,7 @@ async def serve_mcp_bridge(url: str, token: str) -> None:
         await server.run(read, write, server.create_initialization_options())
 
 
-async def _ask(http: httpx.AsyncClient, url: str, result: type[R], method: str, params: object) -> R:
+async def _ask[R: BaseModel](http: httpx.AsyncClient, url: str, result: type[R], method: str, params: object) -> R:
     try:
         answer = await http.post(url, json={"jsonrpc": "2.0", "id": 1, "method": method, "params": params})
     except httpx.HTTPError as error:

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 import httpx
 import typer
@@ -29,7 +29,6 @@ from ..installed import describe_installation, has_database, open_database
 if TYPE_CHECKING:
     from incident_commander.server.configuration_file.service import ConfigurationFile, ExportedConfiguration
 
-T = TypeVar("T")
 
 MAX_REQUEST_SECONDS = 300
 """Validating the routes of a very large team can take a minute."""
@@ -43,7 +42,7 @@ class LocalTarget:
     folder: Path
 
     @staticmethod
-    def export() -> "ExportedConfiguration":
+    def export() -> ExportedConfiguration:
         """Return the configuration in effect. Before the first start, that is what the files and variables define."""
         return _use_installation(lambda configuration: configuration.export(), creates=False)
 
@@ -100,7 +99,7 @@ class ServerTarget:
             fault = response.json()["error"]
             is_whole = fault["field"] in ("text", "configuration")
             return str(fault["problem"]) if is_whole else f"{fault['problem']}; {fault['remedy']}"
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             return f"The answer had the status {response.status_code}. {self._describe_other_server()}"
 
     def _describe_other_server(self) -> str:
@@ -112,7 +111,7 @@ def has_installation(settings: Settings) -> bool:
     return has_database(settings) and has_schema(settings.resolved_database_url())
 
 
-def _use_installation(work: Callable[["ConfigurationFile"], Awaitable[T]], *, creates: bool) -> T:
+def _use_installation[T](work: Callable[[ConfigurationFile], Awaitable[T]], *, creates: bool) -> T:
     """Call `work` with the installation. If there is none and none is to be created, an empty one stands in."""
     settings = read_installed_settings()
     try:
@@ -132,7 +131,7 @@ def _use_installation(work: Callable[["ConfigurationFile"], Awaitable[T]], *, cr
         exit_with_message(f"The database failed: {error.orig}. To see what is saved, run this command again.", 1)
 
 
-async def _open(settings: Settings, home: Settings, work: Callable[["ConfigurationFile"], Awaitable[T]]) -> T:
+async def _open[T](settings: Settings, home: Settings, work: Callable[[ConfigurationFile], Awaitable[T]]) -> T:
     from incident_commander.server.configuration_file.standalone import build_standalone_configuration  # loads slowly
 
     async with open_database(home) as database:

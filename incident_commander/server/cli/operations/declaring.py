@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import typer
 from pydantic import BaseModel, ValidationError
@@ -34,8 +34,6 @@ from incident_commander.web.views.terminal.case_text import make_line_printable
 from ..checks.notifications import has_leader, load_notification_state
 from ..installed import resolve_person_name, run_on_database
 from ..options import AsJson, By
-
-M = TypeVar("M", bound=BaseModel)
 
 _NOT_DECLARED, _NOT_ADDED = "No incident was declared", "No responder was added"
 
@@ -118,7 +116,7 @@ async def _warn_without_server(database: Database) -> None:
         typer.echo("Warning: No server is running, so nobody is paged until one starts.", err=True)
 
 
-def _validate_fields(model: type[M], fields: Mapping[str, str], what: str) -> M:
+def _validate_fields[M: BaseModel](model: type[M], fields: Mapping[str, str], what: str) -> M:
     try:
         return model.model_validate(fields)
     except ValidationError as invalid:

@@ -118,7 +118,7 @@ def _print_report(report: PlatformReport, *, as_json: bool, exit_code: bool) -> 
     raise typer.Exit(3 if report.has_gaps or report.has_alarms else 0)
 
 
-def _diagnose_case(folder: Path, as_json: bool, trial: "ModelTrial | None") -> None:
+def _diagnose_case(folder: Path, as_json: bool, trial: ModelTrial | None) -> None:
     from incident_commander.web.views.terminal.case_report import build_diagnosis_input, diagnose_folder
     from incident_commander.web.views.terminal.case_text import format_case_report
 

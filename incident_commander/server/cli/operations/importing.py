@@ -4,7 +4,7 @@ import os
 import shlex
 import sys
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Annotated, Literal, TypeVar
+from typing import Annotated, Literal
 
 import typer
 
@@ -32,7 +32,6 @@ from ..options import By
 
 KEY_VARIABLE = "IMPORT_API_KEY"
 
-T = TypeVar("T")
 Yes = Annotated[bool, typer.Option("--yes", help="Confirm the listed changes without being asked.")]
 SamePeople = Annotated[
     list[str] | None,
@@ -165,7 +164,7 @@ def _confirm(effects: Sequence[str], yes: bool) -> None:
         confirm_changes("Make the changes above?")
 
 
-def _with_editor(refusal: str, work: Callable[[RoutesEditor], Awaitable[T]]) -> T:
+def _with_editor[T](refusal: str, work: Callable[[RoutesEditor], Awaitable[T]]) -> T:
     """Call `work` with an editor of the stored routes. Running servers apply its changes within a few seconds."""
     settings = read_settings()
     routing = create_routing(read_saved_settings(settings))

@@ -4,7 +4,7 @@ The command needs write access to the database. It does not use the operator tok
 """
 
 from collections.abc import Awaitable, Callable
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import typer
 
@@ -22,7 +22,6 @@ from .memory import Fault, Nothing, Service, parse_cause_options, parse_service_
 
 app = typer.Typer(no_args_is_help=True)
 
-T = TypeVar("T")
 Incident = Annotated[str, typer.Argument(help="The incident's ID.")]
 
 
@@ -98,7 +97,7 @@ def reset(reason: Reason = "", by: By = "") -> None:
     typer.echo("The default weights are in use again.")
 
 
-def _with_learning(work: Callable[[Learning], Awaitable[T]]) -> T:
+def _with_learning[T](work: Callable[[Learning], Awaitable[T]]) -> T:
     try:
         return run_on_database("the learned weights cannot be accessed", lambda database: work(Learning(database)))
     except (NotPossible, UnknownIncident) as error:

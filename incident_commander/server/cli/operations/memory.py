@@ -4,7 +4,7 @@ The command needs write access to the database. It does not use the operator tok
 """
 
 from collections.abc import Awaitable, Callable
-from typing import Annotated, TypeVar
+from typing import Annotated
 
 import typer
 
@@ -21,7 +21,6 @@ from ..options import AsJson, By, Reason
 
 app = typer.Typer(no_args_is_help=True)
 
-T = TypeVar("T")
 MAX_NAME_LENGTH = 128
 Incident = Annotated[str, typer.Argument(help="The incident's ID, as `memory list` shows it.")]
 Service = Annotated[str, typer.Option(help="The service that was at fault.")]
@@ -84,7 +83,7 @@ def parse_service_option(written: str) -> ServiceName:
     return ServiceName(written)
 
 
-def _with_memory(work: Callable[[LocalMemory], Awaitable[T]]) -> T:
+def _with_memory[T](work: Callable[[LocalMemory], Awaitable[T]]) -> T:
     settings = read_installed_settings()
     if not has_database(settings):
         exit_with_message(f"there is no database in {settings.data_dir.resolve()}; set IC_DATA_DIR, or run `up`")

@@ -3,7 +3,7 @@
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from pydantic import ValidationError
 
@@ -21,8 +21,6 @@ from incident_commander.oncall.service import Notifications
 
 from ..schema import list_allowed_keys
 from ..tables import load_table_adapter
-
-T = TypeVar("T")
 
 MAX_HINT_CHARACTERS = 400
 """A longer list of allowed keys would hide the mistake."""
@@ -94,7 +92,7 @@ class TablePart(ABC):
     async def read(self, unit: Unit) -> TableInEffect:
         """Return the table as it is in effect, whether it comes from a file, a variable or the database."""
 
-    async def read_saved(self, saved: SavedValue[T], unit: Unit) -> T | None:
+    async def read_saved[T](self, saved: SavedValue[T], unit: Unit) -> T | None:
         """Return a saved value. Raises NotSaved if it is unreadable."""
         try:
             return await saved.read(self.database, unit)

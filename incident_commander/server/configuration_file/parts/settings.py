@@ -150,7 +150,7 @@ class SettingsPart(TablePart):
         if isinstance(parameters := values.get("ai_parameters"), str):
             try:
                 values = values | {"ai_parameters": json.loads(parameters)}
-            except (ValueError, RecursionError):
+            except ValueError, RecursionError:
                 raise BadContent((self.name, "ai_parameters"), "write a table, or a JSON object as a text") from None
         validated = self.validate(values)
         return {name: getattr(validated, name) for name in values}

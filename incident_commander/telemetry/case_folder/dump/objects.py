@@ -211,7 +211,7 @@ class _Document:
             return
         try:
             found = Custom.model_validate(_without_nulls(fields))
-        except (ValidationError, RecursionError):
+        except ValidationError, RecursionError:
             self._skipped.skip(
                 f"{format_field_value(fields['kind'])} {format_field_value(name)}",
                 "its metadata or status is not valid",

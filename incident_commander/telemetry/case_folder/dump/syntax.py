@@ -4,6 +4,7 @@ import json
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import cast
 
 from pydantic import JsonValue
 
@@ -121,9 +122,8 @@ class _Json:
 
     def _value(self) -> JsonValue:
         self._next()
-        value: JsonValue
         value, self.position = _DECODER.raw_decode(self._text, self.position)
-        return value
+        return cast(JsonValue, value)
 
     def _takes(self, character: str) -> bool:
         is_there = self._next() == character

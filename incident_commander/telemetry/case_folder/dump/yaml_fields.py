@@ -14,6 +14,7 @@ from ..documents import UnusableFile
 from .fields import END, ITEM, Field
 
 _MAX_DEPTH = 100
+_TOO_DEEP = f"its values are nested more than {_MAX_DEPTH} levels deep"
 _WORDS: dict[str, JsonValue] = {"true": True, "True": True, "false": False, "False": False, "null": None, "~": None}
 _WHOLE_NUMBER = re.compile(r"0|-?[1-9][0-9]{0,17}")
 
@@ -27,6 +28,8 @@ def read_yaml_fields(text: str, line: int) -> Iterator[Field]:
     try:
         yield from _Yaml(text).documents()
     except yaml.YAMLError as error:
+        if "nesting depth" in (getattr(error, "problem", None) or ""):  # The parser looks ahead, and has its own limit.
+            raise UnusableFile(_TOO_DEEP) from None
         # The parser's own message quotes the line, which may hold a secret.
         mark = getattr(error, "problem_mark", None)
         problem = "is cut off" if mark and mark.line >= text.rstrip().count("\n") else "is not valid YAML"
@@ -85,7 +88,7 @@ class _Yaml:
         elif kind is yaml.AliasEvent:
             return self._alias(event.anchor)
         elif depth > _MAX_DEPTH:
-            raise UnusableFile(f"its values are nested more than {_MAX_DEPTH} levels deep")
+            raise UnusableFile(_TOO_DEEP)
         else:
             self._size += 1
             value = values = list(self._values(depth + 1))

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from email.message import Message
 from functools import cache, partial, wraps
-from typing import Any, ClassVar, TypeVar
+from typing import Any, ClassVar
 from urllib.parse import unquote_to_bytes
 
 from fastapi import APIRouter, Request
@@ -22,9 +22,6 @@ from ..problems import BodyTooLarge, Refused
 from .forms import parse_form
 from .json_size import SLICE_BYTES, TooManyValues, ValueCounter
 from .json_steps import parse_json_in_steps
-
-M = TypeVar("M", bound=BaseModel)
-T = TypeVar("T")
 
 MAX_OWN_BYTES = 4 * 1024 * 1024
 """The maximum request body size for endpoints other than the alert endpoints."""
@@ -87,7 +84,7 @@ async def read_json(request: Request, empty: JsonValue = None) -> JsonValue:
     return empty if not raw and empty is not None else _decode(raw, request)
 
 
-async def read_parsed(request: Request, parse: Callable[[JsonValue], T], *, may_block: bool = False) -> T:
+async def read_parsed[T](request: Request, parse: Callable[[JsonValue], T], *, may_block: bool = False) -> T:
     """Parse the body of an alert request with `parse`.
 
     Large bodies are parsed in a thread, so that they do not block other requests.
@@ -112,7 +109,7 @@ async def read_parsed(request: Request, parse: Callable[[JsonValue], T], *, may_
         return await asyncio.get_running_loop().run_in_executor(_parser, lambda: parse(_decode(raw, request)))
 
 
-async def read_as(model: type[M], request: Request, empty: JsonValue = None) -> M:
+async def read_as[M: BaseModel](model: type[M], request: Request, empty: JsonValue = None) -> M:
     """Return the body as a pydantic model.
 
     Raises:
@@ -172,7 +169,7 @@ class _Memory:
     def __init__(self) -> None:
         self._own = 0
 
-    def __enter__(self) -> "_Memory":
+    def __enter__(self) -> _Memory:
         return self
 
     def add(self, size: int) -> None:
@@ -298,7 +295,7 @@ def _text(raw: bytes | bytearray, request: Request) -> str:
         header["Content-Type"] = request.headers.get("content-type", "")
         try:
             return raw.decode(header.get_content_charset(encoding))
-        except (UnicodeError, LookupError):
+        except UnicodeError, LookupError:
             remedy = "send JSON in UTF-8, or name the encoding: `Content-Type: application/json; charset=...`"
             problem = f"byte {error.start} is not {encoding.upper()}"
             raise Refused(400, "body", bytes(raw[:40]), problem, remedy) from error

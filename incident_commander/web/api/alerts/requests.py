@@ -2,7 +2,6 @@
 
 import logging
 from collections.abc import Callable, Sequence
-from typing import TypeVar
 
 from fastapi import Request, Response
 from pydantic import BaseModel, JsonValue
@@ -18,8 +17,6 @@ from ..problems import BodyTooLarge, Fault, Problem, Refused, convert_bad_alert
 from ..services import ApiServices
 from .body import read_parsed
 from .json_size import TooManyValues
-
-T = TypeVar("T")
 
 MAX_NOTES = 100
 """The maximum number of notes in one response."""
@@ -87,7 +84,7 @@ async def receive_alerts(
     )
 
 
-async def read_alerts(
+async def read_alerts[T](
     request: Request, services: ApiServices, parse: Callable[[JsonValue], T], *, may_block: bool = False
 ) -> T:
     """Parse the body with `parse`. People are notified if alerts are lost because the body is refused."""

@@ -69,7 +69,7 @@ async def _refuse(path: str, endpoints: Mapping[str, str], scope: Scope, receive
         return None
     try:
         what, remedy = await read_parsed(request, recognise_body_format)
-    except (Refused, Overloaded):
+    except Refused, Overloaded:
         what, remedy = "", ""
     problem = f"there is no such endpoint{f', and the body is {what}' if remedy else ''}"
     every = "; ".join(f"{takes} to {endpoint}" for endpoint, takes in endpoints.items())

@@ -171,7 +171,7 @@ def build_sessions_router(identity: Identity) -> JsonBodyRouter:
     return router
 
 
-def _require_provider(provider: "OidcProvider | None") -> "OidcProvider":
+def _require_provider(provider: OidcProvider | None) -> OidcProvider:
     if provider is None:
         raise Refused(409, "request", "", "single sign-on is not set up", "set IC_OIDC_ISSUER, or use a password")
     return provider
@@ -184,10 +184,7 @@ def _with_session(request: Request, secret: str, life: timedelta | None) -> Resp
 
 
 def _set_cookie(request: Request, response: Response, name: str, value: str, life: timedelta | None) -> None:
-    """Set a cookie. If `life` is None, the cookie lasts until the browser is closed.
-
-    The header is built here because Starlette supports the `Partitioned` attribute only on Python 3.14 and later.
-    """
+    """Set a cookie. If `life` is None, the cookie lasts until the browser is closed."""
     page = urlsplit(request.headers.get("origin", ""))
     secure = "https" in (page.scheme, request.scope["scheme"])
     attributes = [f"{name}={value}", "Path=/", "HttpOnly"]

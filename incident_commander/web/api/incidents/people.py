@@ -30,7 +30,7 @@ from incident_commander.oncall.silences import (
 from incident_commander.web.views.reports.peaks import read_stored_postmortem
 from incident_commander.web.views.reports.postmortems import load_with_figure
 
-from ..alerts.body import JsonBodyRouter, M, build_model_body_schema, read_as
+from ..alerts.body import JsonBodyRouter, build_model_body_schema, read_as
 from ..operators import Acting, build_approver, build_entitlement, build_incident_error_docs
 from ..problems import Refused
 from ..services import ApiServices
@@ -58,7 +58,9 @@ def build_people_router(services: ApiServices) -> JsonBodyRouter:
     """Create the routes for manual actions on an incident, and the routes under `/api/silences`."""
     router, database = JsonBodyRouter(tags=["incidents"], responses=REFUSALS), services.database
 
-    def add(path: str, model: type[M], change: Callable[[Database, IncidentId, str, M], Awaitable[None]]) -> None:
+    def add[M: BaseModel](
+        path: str, model: type[M], change: Callable[[Database, IncidentId, str, M], Awaitable[None]]
+    ) -> None:
         @router.post(f"{_INCIDENT}/{path}", summary=change.__doc__, openapi_extra=build_model_body_schema(model))
         async def changed(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
             asked = await read_as(model, request)

@@ -1,7 +1,7 @@
 """Routes to read incidents, their timelines and their certificates."""
 
 from collections.abc import Mapping
-from typing import Annotated, Self, TypeVar
+from typing import Annotated, Self
 
 from fastapi import APIRouter, Depends, Path, Query, Request
 from pydantic import BaseModel
@@ -38,8 +38,6 @@ from incident_commander.web.views.model.progress import list_model_investigation
 from ..operators import NO_INCIDENT
 from ..problems import Problem, Refused
 from ..services import ApiServices
-
-M = TypeVar("M", bound=BaseModel)
 
 PAGE = 50
 MAX_PAGE = 200
@@ -289,6 +287,6 @@ async def _read_certificates(unit: Unit, incident: Incident) -> tuple[Certificat
     return tuple(_conceal_if_real(CertificateFile(certificate=one, plan=plan), incident) for one, plan in stored)
 
 
-def _conceal_if_real(value: M, incident: Incident) -> M:
+def _conceal_if_real[M: BaseModel](value: M, incident: Incident) -> M:
     """Hide what a value's plan and ballots quote. The store keeps plans whole, because ballots cite their digests."""
     return conceal_quotations(value) if incident.traits.own_monitoring else value

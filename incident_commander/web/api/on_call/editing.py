@@ -6,7 +6,7 @@ from functools import partial
 from typing import Literal
 
 from fastapi import APIRouter, Request, Response
-from pydantic import Field, SecretStr
+from pydantic import BaseModel, Field, SecretStr
 
 from incident_commander.core.base import JsonObject, Value
 from incident_commander.oncall.duty.threads import compute_in_thread
@@ -26,7 +26,7 @@ from incident_commander.oncall.routes.editor import (
 )
 from incident_commander.oncall.routes.routing_file import RoutingError
 
-from ..alerts.body import M, build_model_body_schema, read_as
+from ..alerts.body import build_model_body_schema, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 from .answers import build_json_response
@@ -176,7 +176,7 @@ async def _import_organisation(editor: RoutesEditor, by: str, asked: Organisatio
     return proposal.report
 
 
-async def _read(model: type[M], request: Request) -> M:
+async def _read[M: BaseModel](model: type[M], request: Request) -> M:
     """Read a body as `read_as` does, but never quote it in an error, because it may contain secret URLs."""
     try:
         return await read_as(model, request)

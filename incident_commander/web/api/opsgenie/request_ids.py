@@ -64,7 +64,7 @@ class RequestId:
         return f"{uuid.UUID(self.alert)}-{round(self.at.timestamp() * 1e6)}-{self.action}-{self.result}"
 
     @classmethod
-    def parse(cls, text: str) -> "RequestId | None":
+    def parse(cls, text: str) -> RequestId | None:
         """Parse a request ID. Return None if this server did not generate it."""
         if (parts := _FORM.fullmatch(text)) is None:
             return None

@@ -1,7 +1,7 @@
 """Builds the panels of the account page for personal channels and for channel templates."""
 
 import reflex as rx
-from reflex.event import EventHandler, passthrough_event_spec
+from reflex.event import EventCallback, passthrough_event_spec
 
 from incident_commander.oncall.personal.service import MAX_NAME_LENGTH
 
@@ -180,7 +180,7 @@ def _render_expired_device(row: PersonalRow) -> rx.Component:
     return _row(row.name, row.detail, _button(row, "Remove", ChannelsState.remove), style="problem")
 
 
-def _button(row: PersonalRow, label: str, handler: EventHandler) -> rx.Component:
+def _button(row: PersonalRow, label: str, handler: EventCallback[Form]) -> rx.Component:
     send = rx.el.button(label, type="submit", class_name="secondary")
     return rx.el.form(render_hidden_field("id", row.id), send, on_submit=handler)
 

@@ -5,13 +5,15 @@ The browser opens a dialog without contacting the server, and closes it when the
 
 import reflex as rx
 
-from .panels import render_event_button
+from .panels import HtmlAttribute, render_event_button
 
 OPEN_ON_TOP = "document.querySelector('dialog[open]') && document.querySelector('[data-dialog={}]')?.showModal()"
 """The script that opens a named dialog on top of another one, unless the person has cancelled that one meanwhile."""
 
 
-def render_dialog(name: str, title: str, *children: rx.Component, kind: str = "", **attributes: object) -> rx.Component:
+def render_dialog(
+    name: str, title: str, *children: rx.Component, kind: str = "", **attributes: HtmlAttribute
+) -> rx.Component:
     """Render a modal dialog. A dialog of the kind `menu` closes when anything in it is clicked."""
     return rx.el.dialog(
         rx.el.div(

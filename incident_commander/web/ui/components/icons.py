@@ -3,10 +3,10 @@
 import reflex as rx
 
 
-class Typeface(rx.Fragment):  # type: ignore[misc]
+class Typeface(rx.Fragment):
     """Loads the Inter font. The browser fetches only the character sets that the page uses."""
 
-    lib_dependencies: list[str] = ["@fontsource-variable/inter@5.3.2"]
+    lib_dependencies: list[str] = ["@fontsource-variable/inter@6.0.3"]
 
     def add_imports(self) -> rx.ImportDict:
         """Return the stylesheet that declares the font."""
@@ -18,4 +18,4 @@ def render_icon(name: str) -> rx.Component:
 
     Screen readers skip the icon, so the icon must have a text label next to it.
     """
-    return rx.icon(name, class_name="icon", aria_hidden="true")
+    return rx.icon(name, class_name="icon", aria_hidden="true")  # type: ignore[operator]  # its stub names a module

@@ -3,16 +3,16 @@
 from collections.abc import Iterable
 
 import reflex as rx
-from reflex.event import EventHandler
+from reflex.event import EventCallback
 
 from incident_commander.core.access.overview import ACCOUNT_PATH
 from incident_commander.core.access.rights import Right, find_lowest_role
 
-from ..operator import REFUSED, OperatorState
+from ..operator import REFUSED, Form, OperatorState
 from .browser import SignInAgain, SignInForm, SignOut, TextWithCode
 from .dialogs import render_dialog, render_dialog_button
 from .icons import render_icon
-from .panels import render_muted_text
+from .panels import HtmlAttribute, render_muted_text
 
 SIGNED_IN = OperatorState.operator != ""
 
@@ -117,14 +117,14 @@ def render_control_outcome(control: str) -> rx.Component:
 
 
 def render_control_form(
-    *fields: rx.Component, on_submit: EventHandler, reset: bool = True, **attributes: object
+    *fields: rx.Component, on_submit: EventCallback[Form], reset: bool = True, **attributes: HtmlAttribute
 ) -> rx.Component:
     """Render a control's form. If `reset` is true, the form is cleared on submission."""
     return rx.el.form(*fields, on_submit=on_submit, reset_on_submit=reset, class_name="control-form", **attributes)
 
 
 def render_form_dialog(
-    control: str, name: str, title: str, handler: EventHandler, *fields: rx.Component
+    control: str, name: str, title: str, handler: EventCallback[Form], *fields: rx.Component
 ) -> rx.Component:
     """Render a dialog with a control's form. `title` is also the label of the submit button."""
     form = render_control_form(*fields, render_submit_button(title, control), on_submit=handler, reset=False)
@@ -136,7 +136,7 @@ def render_hidden_field(name: str, value: rx.Var[str] | str) -> rx.Component:
 
 
 def render_choice_field(
-    label: str, name: str, options: Iterable[tuple[str, str]], **attributes: object
+    label: str, name: str, options: Iterable[tuple[str, str]], **attributes: HtmlAttribute
 ) -> rx.Component:
     """Render a field for choosing one of the options. Each option is a pair of a value and its label."""
     return rx.el.label(
@@ -146,7 +146,7 @@ def render_choice_field(
 
 
 def render_choice_option(
-    name: str, value: str, title: rx.Component | str, *more: rx.Component, **attributes: object
+    name: str, value: str, title: rx.Component | str, *more: rx.Component, **attributes: HtmlAttribute
 ) -> rx.Component:
     """Render one option of a required choice. `more` is an explanation of the option."""
     radio = rx.el.input(type="radio", name=name, value=value, required=True)
@@ -154,7 +154,7 @@ def render_choice_option(
 
 
 def render_submit_button(
-    label: str, control: rx.Var[str] | str, kind: rx.Var[str] | str = "primary", busy: str = "Working…"
+    label: rx.Var[str] | str, control: rx.Var[str] | str, kind: rx.Var[str] | str = "primary", busy: str = "Working…"
 ) -> rx.Component:
     """Render the button that submits a control's form. The button is disabled while any control is busy."""
     return rx.el.button(
@@ -170,19 +170,19 @@ def render_reason_field(label: str = "Reason", *, required: bool = True) -> rx.C
     return render_text_field(label, "reason", required=required, max_length=500)
 
 
-def render_text_field(label: str, name: str, *, wide: bool = True, **attributes: object) -> rx.Component:
+def render_text_field(label: str, name: str, *, wide: bool = True, **attributes: HtmlAttribute) -> rx.Component:
     """Render a single-line text field."""
     return rx.el.label(
         rx.el.span(label), rx.el.input(name=name, auto_complete="off", **attributes), class_name="wide" if wide else ""
     )
 
 
-def render_text_area(label: str, name: str, **attributes: object) -> rx.Component:
+def render_text_area(label: str, name: str, **attributes: HtmlAttribute) -> rx.Component:
     """Render a text field with several lines."""
     return rx.el.label(rx.el.span(label), rx.el.textarea(name=name, **attributes), class_name="wide")
 
 
-def render_checkbox(*label: str, wide: bool = False, **attributes: object) -> rx.Component:
+def render_checkbox(*label: str, wide: bool = False, **attributes: HtmlAttribute) -> rx.Component:
     """Render a checkbox, followed by its label."""
     box = rx.el.input(type="checkbox", **attributes)
     return rx.el.label(box, rx.el.span(*label), class_name="tick wide" if wide else "tick")

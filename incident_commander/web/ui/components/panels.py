@@ -1,16 +1,19 @@
 """Panels and their contents: lists, tables, facts, empty states and loading placeholders."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import TypeVar
+from typing import Any
 
 import reflex as rx
 
 from .icons import render_icon
 
-Item = TypeVar("Item")
+type HtmlAttribute = Any
+"""A value that is passed on to an element of Reflex, which checks it."""
 
 
-def render_panel(title: str, *children: rx.Component, name: str, aside: rx.Component | None = None) -> rx.Component:
+def render_panel(
+    title: rx.Var[str] | str, *children: rx.Component, name: str, aside: rx.Component | None = None
+) -> rx.Component:
     """Render a titled section of a page."""
     return rx.el.section(
         rx.el.header(
@@ -36,7 +39,7 @@ def render_columns(*panels: Sequence[rx.Component]) -> rx.Component:
     return rx.el.div(*(rx.el.div(*column, class_name="column") for column in panels), class_name="halves")
 
 
-def render_empty_state(*what: rx.Component | str) -> rx.Component:
+def render_empty_state(*what: rx.Component | rx.Var[str] | str) -> rx.Component:
     """Render the empty state of a panel. The text should explain what the panel shows and how to populate it."""
     return rx.el.p(*what, class_name="empty")
 
@@ -46,13 +49,13 @@ def render_muted_text(*text: rx.Component | rx.Var[str] | str | int) -> rx.Compo
     return rx.el.p(*text, class_name="muted")
 
 
-def render_warning(content: rx.Component, class_name: str = "callout", **attributes: object) -> rx.Component:
+def render_warning(content: rx.Component, class_name: str = "callout", **attributes: HtmlAttribute) -> rx.Component:
     """Render a warning in a callout with an icon."""
     return rx.el.div(render_icon("triangle-alert"), content, class_name=class_name, data_tone="warn", **attributes)
 
 
 def render_event_button(
-    *label: rx.Component | rx.Var[str] | str, style: rx.Var[str] | str = "secondary", **attributes: object
+    *label: rx.Component | rx.Var[str] | str, style: rx.Var[str] | str = "secondary", **attributes: HtmlAttribute
 ) -> rx.Component:
     """Render a button that sends its `on_click` event and submits no form."""
     return rx.el.button(*label, type="button", class_name=style, **attributes)
@@ -65,20 +68,20 @@ def render_placeholder(lines: int) -> rx.Component:
     )
 
 
-def render_expandable(title: rx.Var[str] | str, *content: rx.Component, **attributes: object) -> rx.Component:
+def render_expandable(title: rx.Var[str] | str, *content: rx.Component, **attributes: HtmlAttribute) -> rx.Component:
     """Render details that are shown when their title is clicked."""
     return rx.el.details(rx.el.summary(title), *content, class_name="more", **attributes)
 
 
 def render_expandable_line(
-    summary: Sequence[rx.Component | str], *details: rx.Component, **attributes: object
+    summary: Sequence[rx.Component | str], *details: rx.Component, **attributes: HtmlAttribute
 ) -> rx.Component:
     """Render one line of a list, which opens to show its details."""
     head = rx.el.summary(rx.el.span(*summary, class_name="row-line"))
     return rx.el.details(head, *details, class_name="line", **attributes)
 
 
-def render_rows(
+def render_rows[Item](
     items: Sequence[Item],
     row: Callable[[Item], rx.Component],
     otherwise: rx.Component | None = None,
@@ -86,7 +89,7 @@ def render_rows(
     heading: rx.Component | None = None,
     ordered: bool = False,
     class_name: str | None = "rows",
-    **attributes: object,
+    **attributes: HtmlAttribute,
 ) -> rx.Component:
     """Render a list with one `row` for each item, or `otherwise` if there are none.
 
@@ -100,7 +103,7 @@ def render_rows(
     return rx.cond(items, rx.el.div(heading, shown) if heading else shown, otherwise or rx.fragment())
 
 
-def render_first_rows(
+def render_first_rows[Item](
     items: Sequence[Item], row: Callable[[Item], rx.Component], shown: int, otherwise: rx.Component | None = None
 ) -> rx.Component:
     """Render the first `shown` items like `rows`, and the others on request."""
@@ -109,7 +112,7 @@ def render_first_rows(
     return rx.fragment(render_rows(items[:shown], row, otherwise), rx.cond(others > 0, rest))
 
 
-def render_table(
+def render_table[Item](
     headings: Iterable[rx.Component | str],
     items: Sequence[Item],
     row: Callable[[Item], rx.Component],

@@ -27,8 +27,8 @@ class Every(rx.Component):
     on_ping: rx.EventHandler[rx.event.passthrough_event_spec(float)]  # type: ignore[type-arg, valid-type]
 
 
-def render_polling(seconds: int, handler: "EventCallback[()]") -> rx.Component:
+def render_polling(seconds: int, handler: EventCallback[()]) -> rx.Component:
     """Call a handler again `seconds` after each answer. It must not be a background handler, which a ping overtakes."""
     # `temporal` drops the events while the server is away, so that none pile up.
-    ping = LinkState.ping.temporal  # type: ignore[attr-defined]
+    ping = LinkState.ping.temporal
     return Every.create(seconds=seconds, answered=LinkState.answered, on_tick=handler.temporal, on_ping=ping)

@@ -29,8 +29,8 @@ def render_toasts() -> rx.Component:
 def _result() -> rx.Component:
     """Render a toast for a control that is no longer visible. It shows the result, the incident and an Undo button."""
     said, failed = OperatorState.notice + OperatorState.problem, OperatorState.problem != ""
-    undo = PeopleState.undo(OperatorState.done)  # type: ignore[misc]
-    undo_all = BulkState.undo(OperatorState.done)  # type: ignore[misc]
+    undo = PeopleState.undo(OperatorState.done)
+    undo_all = BulkState.undo(OperatorState.done)
     return ConfirmationToast.create(
         rx.el.p(
             rx.el.span(TextWithCode.create(text=said), class_name=rx.cond(failed, "problem", "")),

@@ -8,12 +8,12 @@ from incident_commander.web.views.vote.model import STANCE_WORDS, BallotRow, Rej
 
 from .badges import render_chip
 from .icons import render_icon
-from .panels import render_expandable_line, render_muted_text, render_rows
+from .panels import HtmlAttribute, render_expandable_line, render_muted_text, render_rows
 
 _SIGNS = {"for": "check", "other": "x", "abstained": "minus", "rejected": "ban", "missing": "circle-help"}
 
 
-def render_stance(ballot: BallotRow) -> rx.Component:
+def render_stance(ballot: BallotRow) -> rx.Var[str]:
     """Render how an agent stands to the leading plan, in a word or two."""
     return rx.match(ballot.state, *STANCE_WORDS.items(), "")
 
@@ -33,7 +33,7 @@ def render_voter_mark(ballot: BallotRow) -> rx.Component:
     )
 
 
-def render_ballot(ballot: BallotRow, *evidence: rx.Component, **attributes: object) -> rx.Component:
+def render_ballot(ballot: BallotRow, *evidence: rx.Component, **attributes: HtmlAttribute) -> rx.Component:
     """Render one agent's vote as a line that opens to its reason. `attributes` apply to the `details` element."""
     name = ballot.voter.capitalize()
     prefers = (ballot.state == "other") & rx.Var.create(ballot.choice).bool()

@@ -1,7 +1,7 @@
 """The list of risks, which has its own tab. The soonest risks also appear below the incidents."""
 
 import reflex as rx
-from reflex.event import EventHandler
+from reflex.event import EventCallback
 
 from incident_commander.web.views.pages.risks import RiskRow, ScanSourceRow
 
@@ -25,7 +25,7 @@ from ..components.panels import (
     render_panel,
     render_rows,
 )
-from ..operator import TOAST
+from ..operator import TOAST, Form
 from ..ops.incident.people import render_prefilled_field
 from ..ops.risks_state import RiskState
 from ..ops.state import LiveState
@@ -111,7 +111,7 @@ def _source(row: ScanSourceRow) -> rx.Component:
 
 
 def _button(
-    label: str, style: str = "quiet-button", handler: EventHandler | None = None, **fields: object
+    label: str, style: str = "quiet-button", handler: EventCallback[Form] | None = None, **fields: object
 ) -> rx.Component:
     """Render a button that calls the handler, or else opens the dialog that is named by `do`.
 

@@ -77,7 +77,7 @@ def _size(size: SizeOption) -> rx.Component:
         rx.el.span(size.revenue),
         type="button",
         aria_pressed=rx.cond(size.chosen, "true", "false"),
-        on_click=DemoState.choose_size(size.name),  # type: ignore[misc]
+        on_click=DemoState.choose_size(size.name),
     )
 
 

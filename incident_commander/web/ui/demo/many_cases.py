@@ -117,7 +117,7 @@ def _recovery_seconds(case: CaseFigures) -> float:
 def _read(path: Path) -> CaseResults | None:
     try:
         return CaseResults.model_validate_json(path.read_bytes())
-    except (OSError, ValidationError):
+    except OSError, ValidationError:
         return None
 
 

@@ -81,7 +81,7 @@ class PlayerState(rx.State):
         """Move to the given second of playback. Invalid values are ignored."""
         try:
             moment = float(seconds)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             return
         if math.isfinite(moment) and self._played is not None:
             move_player(self, self._played.pace.simulated_seconds(moment))

@@ -26,7 +26,7 @@ def render_player() -> rx.Component:
             type="button",
             class_name="primary",
             id="play",
-            on_click=rx.cond(PlayerState.playing, PlayerState.pause(), PlayerState.play()),  # type: ignore[misc]
+            on_click=rx.cond(PlayerState.playing, PlayerState.pause(), PlayerState.play()),
         ),
         # A plain input goes back to its old value until the server answers, which triggers a second change event.
         rx.debounce_input(

@@ -17,7 +17,7 @@ from .children import run_child
 from .tools import open_install_command
 
 _PINNED = Path(__file__).with_name("node-requirements.txt")
-_MIN_NODE_VERSION = (22, 22)
+_MIN_NODE_VERSION = (26, 0)
 
 
 def prepare_node_environment(cache: Path) -> dict[str, str]:

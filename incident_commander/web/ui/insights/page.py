@@ -71,7 +71,7 @@ def _choices() -> rx.Component:
         rx.foreach(period.teams, lambda name: rx.el.option(name, value=name)),
         value=period.team,
         aria_label="Team",
-        on_change=lambda name: OpsState.search(  # type: ignore[misc]
+        on_change=lambda name: OpsState.search(
             {"tab": LiveState.tab, "window": period.written, "estimate": period.estimate, "team": name}
         ),
     )

@@ -12,6 +12,7 @@ from ..components.operator import (
     render_text_field,
 )
 from ..components.panels import (
+    HtmlAttribute,
     render_event_button,
     render_expandable,
     render_first_rows,
@@ -203,7 +204,7 @@ def _preview() -> rx.Component:
     )
 
 
-def _people(label: str, name: str, nobody: str, **attributes: object) -> rx.Component:
+def _people(label: str, name: str, nobody: str, **attributes: HtmlAttribute) -> rx.Component:
     people = rx.foreach(OnCallState.names, lambda each: rx.el.option(each, value=each))
     choice = rx.el.select(rx.el.option(nobody, value=""), people, name=name, **attributes)
     return rx.el.label(rx.el.span(label), choice, class_name="wide")

@@ -1,15 +1,16 @@
 """The dialog for a change of shifts whose effects may need a confirmation."""
 
 import reflex as rx
-from reflex.event import EventHandler
+from reflex.event import EventCallback
 
 from ..components.operator import render_control_error, render_control_form, render_submit_button
+from ..operator import Form
 from .editor import ReportingDialog
 from .state import CONTROL, OnCallState
 
 
 def render_confirmation_dialog(
-    name: str, title: str, handler: EventHandler, *fields: rx.Component, dismiss: str = "Cancel"
+    name: str, title: str, handler: EventCallback[Form], *fields: rx.Component, dismiss: str = "Cancel"
 ) -> rx.Component:
     """Render a dialog like `render_form_dialog`, which withdraws its request for a confirmation when it closes."""
     return ReportingDialog.create(

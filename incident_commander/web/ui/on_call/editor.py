@@ -1,5 +1,7 @@
 """The on-call editor: the dialog with the form that the server describes, the preview, and the first setup."""
 
+from typing import cast
+
 import reflex as rx
 from reflex.event import no_args_event_spec
 
@@ -18,6 +20,7 @@ from ..components.operator import (
     render_submit_button,
 )
 from ..components.panels import (
+    HtmlAttribute,
     render_event_button,
     render_expandable,
     render_first_rows,
@@ -39,7 +42,7 @@ _RISKS_SHOWN = 4
 _WARNINGS_SHOWN = 2
 
 
-class ReportingDialog(rx.el.Dialog):  # type: ignore[misc]
+class ReportingDialog(rx.el.Dialog):
     """A dialog that sends an event when it closes."""
 
     on_close: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
@@ -47,14 +50,14 @@ class ReportingDialog(rx.el.Dialog):  # type: ignore[misc]
 
 def render_edit_button(label: str, kind: str, subject: str = "", style: str = "quiet-button") -> rx.Component:
     """Render a button that opens one of the editor's forms, if the viewer may edit the routes."""
-    begin = EditorState.begin(kind, subject)  # type: ignore[misc]
+    begin = EditorState.begin(kind, subject)
     return rx.cond(OnCallState.may_edit, render_dialog_button(label, "editor", style, begin))
 
 
 def render_editor_dialog(import_form: rx.Component) -> rx.Component:
     """Render the editor's dialog. Its form stays in the page during the preview, so that Back keeps the answers."""
     editing = EditorState.editing
-    remove = EditorState.begin(f"remove-{editing.kind}", editing.subject)  # type: ignore[misc]
+    remove = EditorState.begin(f"remove-{editing.kind}", editing.subject)
     removal = rx.cond(editing.is_removable, render_event_button("Remove", on_click=remove))
     return ReportingDialog.create(
         rx.el.div(
@@ -164,11 +167,15 @@ def _form(fields: list[FormField], kind: str, subject: str, revision: int, *more
 def _field(field: FormField, is_first: bool) -> rx.Component:
     hint_id = f"hint-{field.name}"
     hint = rx.cond(field.hint != "", rx.el.p(field.hint, id=hint_id, class_name="field-hint"))
-    common = {"name": field.name, "auto_focus": is_first, "aria_describedby": rx.cond(field.hint != "", hint_id, None)}
+    common: dict[str, HtmlAttribute] = {
+        "name": field.name,
+        "auto_focus": is_first,
+        "aria_describedby": rx.cond(field.hint != "", hint_id, None),
+    }
     options = rx.foreach(field.options, lambda each: rx.el.option(each.label, value=each.value))
     is_zone = field.kind == "zone"
     line = rx.el.input(
-        type=rx.cond(is_zone, "text", field.kind),
+        type=rx.cond(is_zone, "text", cast(str, field.kind)),
         default_value=rx.cond(is_zone, _BROWSER_ZONE, field.value),
         placeholder=field.example,
         required=field.required,
@@ -195,7 +202,7 @@ def _field(field: FormField, is_first: bool) -> rx.Component:
     return rx.fragment(control, hint)
 
 
-def render_warnings_box(warnings: list[str], **attributes: object) -> rx.Component:
+def render_warnings_box(warnings: list[str], **attributes: HtmlAttribute) -> rx.Component:
     """Render the first warnings, if there are any, and the others on request."""
     box = rx.el.div(_first_sentences(warnings, _WARNINGS_SHOWN), class_name="on-call-problems", **attributes)
     return rx.cond(warnings, box)

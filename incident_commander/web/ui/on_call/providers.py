@@ -1,7 +1,7 @@
 """The panel, the warning and the dialogs for Twilio and the mail server."""
 
 import reflex as rx
-from reflex.event import EventHandler
+from reflex.event import EventCallback
 
 from incident_commander.oncall.personal.providers import ENCRYPTIONS, MAX_FIELD_CHARACTERS
 from incident_commander.web.views.on_call.addresses import ProviderRow
@@ -18,6 +18,7 @@ from ..components.operator import (
     render_text_field,
 )
 from ..components.panels import render_muted_text, render_panel, render_rows
+from ..operator import Form
 from .confirming import render_dialog_head
 from .editor import ReportingDialog, render_risk_confirmation
 from .providers_state import CONTROL, ProvidersState
@@ -68,7 +69,7 @@ def render_provider_dialogs() -> rx.Component:
 
 
 def _provider(row: ProviderRow) -> rx.Component:
-    review = ProvidersState.review_disconnection(row.provider)  # type: ignore[misc]
+    review = ProvidersState.review_disconnection(row.provider)
     connected = rx.fragment(
         render_dialog_button("Send a test", f"test-{row.provider}"),
         _form_button(row, "Change", "quiet-button"),
@@ -154,7 +155,7 @@ def _secret(label: str, name: str, *, wide: bool = True) -> rx.Component:
     return rx.el.label(rx.el.span(label), secret, class_name="wide" if wide else "")
 
 
-def _connect_dialog(provider: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
+def _connect_dialog(provider: str, title: str, handler: EventCallback[Form], *fields: rx.Component) -> rx.Component:
     form = render_control_form(
         *fields, render_submit_button("Save", CONTROL), on_submit=handler, reset=False, key=ProvidersState.saves
     )

@@ -71,7 +71,7 @@ class TestRow(Value):
 
 
 @asynccontextmanager
-async def confirm_and_refresh(state: "OnCallState", operations: Operations) -> AsyncIterator[None]:
+async def confirm_and_refresh(state: OnCallState, operations: Operations) -> AsyncIterator[None]:
     """Show the effects of a change that needs a confirmation, or read the page again after the change."""
     try:
         yield

@@ -1,7 +1,7 @@
 """The event handlers of the controls on /ops."""
 
 from collections.abc import Sequence
-from typing import Literal, TypeVar, get_args
+from typing import Literal, get_args
 
 import reflex as rx
 
@@ -29,8 +29,6 @@ REPORT_COPY = f"{TOAST}report copy"
 ARGUMENT = "argument:"
 """The prefix of form fields that change an argument of the action."""
 CLASSES: tuple[ActionName, ...] = get_args(ActionName)
-
-T = TypeVar("T", bound=str)
 
 
 class ControlState(OperatorState):
@@ -186,7 +184,7 @@ def _number(name: str, written: str) -> float:
         raise ValueError(f"{name} is {written[:40]!r}, which is not a number; write digits, such as 1.5") from error
 
 
-def _choice(options: Sequence[T], form: Form, name: str) -> T:
+def _choice[T: str](options: Sequence[T], form: Form, name: str) -> T:
     """Return the option chosen in a form field.
 
     Raises:

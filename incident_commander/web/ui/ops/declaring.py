@@ -107,7 +107,7 @@ class DeclareState(OperatorState):
 def render_declare_button() -> rx.Component:
     """Render the button that opens the dialog. A visitor signs in first, and a viewer gets no button."""
     label, style = rx.fragment(render_icon("siren"), "Declare an incident"), "secondary declare"
-    look = DeclareState.look(_TYPED)  # type: ignore[misc]
+    look = DeclareState.look(_TYPED)
     return rx.cond(
         SIGNED_IN,
         rx.cond(has_viewer_right("respond"), render_dialog_button(label, _DIALOG, style, look, action=_DIALOG)),
@@ -117,7 +117,7 @@ def render_declare_button() -> rx.Component:
 
 def render_declare_dialog() -> rx.Component:
     """Render the dialog, which says who will be paged while it is being filled in."""
-    look = DeclareState.look(_TYPED).debounce(250)  # type: ignore[misc]
+    look = DeclareState.look(_TYPED).debounce(250)
     severities = ((name, format_as_label(name)) for name in SEVERITIES)
     form = render_control_form(
         render_text_field("What is wrong?", "title", required=True, max_length=MAX_TITLE_CHARACTERS, on_change=look),

@@ -25,7 +25,7 @@ def render_demo_button(style: str = "primary") -> rx.Component:
             rx.el.strong(format_scenario_label(scenario.name)),
             rx.el.span(scenario.title),
             type="button",
-            on_click=OpsState.run_demo(scenario.name),  # type: ignore[misc]
+            on_click=OpsState.run_demo(scenario.name),
         )
         for scenario in load_scenarios()
     )
@@ -35,7 +35,7 @@ def render_demo_button(style: str = "primary") -> rx.Component:
             rx.cond(OpsState.demo_starting, "Starting the demo…", "Run a demo incident"),
             style=style,
             aria_busy=OpsState.demo_starting,
-            on_click=OpsState.run_demo(""),  # type: ignore[misc]
+            on_click=OpsState.run_demo(""),
         ),
         rx.el.details(
             rx.el.summary(render_icon("chevron-down"), class_name=style, aria_label=_CHOOSE, title=_CHOOSE),

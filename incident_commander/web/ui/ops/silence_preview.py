@@ -43,7 +43,7 @@ class SilencePreviewState(OperatorState):
 
 def create_preview_refresh_event() -> EventSpec:
     """Return the event that updates the preview once the person has stopped typing."""
-    return SilencePreviewState.look(_TYPED).debounce(250)  # type: ignore[misc]
+    return SilencePreviewState.look(_TYPED).debounce(250)
 
 
 def render_silence_preview() -> rx.Component:

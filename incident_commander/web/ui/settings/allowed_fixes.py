@@ -92,7 +92,7 @@ def _render_nothing() -> rx.Component:
 
 
 def _render_toolbar() -> rx.Component:
-    show_all = State.find({})  # type: ignore[misc]
+    show_all = State.find({})
     search = rx.el.form(
         rx.el.input(
             type="search",
@@ -119,7 +119,7 @@ def _render_toolbar() -> rx.Component:
     )
     ask_all = render_event_button(
         rx.cond(State.search == "", "Set all to Ask me", "Set all matches to Ask me"),
-        on_click=State.set_level(_VIEW.selection, "ask"),  # type: ignore[misc]
+        on_click=State.set_level(_VIEW.selection, "ask"),
         value=_VIEW.selection,  # so that it is not pressed again after a sign-in if the rows have changed
         aria_disabled=_IS_BUSY,
     )
@@ -156,7 +156,7 @@ def _render_row(row: FixRowView) -> rx.Component:
     batch = render_event_button(
         label,
         style="quiet-button",
-        on_click=State.set_level(row.id, row.batch_level),  # type: ignore[misc]
+        on_click=State.set_level(row.id, row.batch_level),
         aria_label=f"{label}: {row.service}, {row.where}",
         aria_disabled=_IS_BUSY,
     )
@@ -196,7 +196,7 @@ def _render_cell(cell: FixCellView) -> rx.Component:
 
 
 def _render_pages() -> rx.Component:
-    previous, following = State.turn_page(-1), State.turn_page(1)  # type: ignore[misc]
+    previous, following = State.turn_page(-1), State.turn_page(1)
     return rx.el.nav(
         rx.el.span(_VIEW.position, class_name="muted", role="status"),
         render_event_button("Previous", on_click=previous, aria_disabled=_VIEW.page == 0),
@@ -212,7 +212,7 @@ def _render_cell_dialog(dialog: FixDialogView) -> rx.Component:
             rx.el.strong(choice.word),
             rx.el.span(TextWithCode.create(text=choice.sentence)),
             style="fix-choice",
-            on_click=State.set_level(dialog.id, choice.level),  # type: ignore[misc]
+            on_click=State.set_level(dialog.id, choice.level),
             disabled=~(choice.is_offered & _VIEW.can_edit),
             aria_pressed=choice.is_current,
             data_level=choice.level,

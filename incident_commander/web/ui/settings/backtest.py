@@ -88,7 +88,7 @@ def _figure(figure: Headline) -> rx.Component:
 
 
 def _incident(row: EpisodeRow) -> rx.Component:
-    def part(name: str, said: str, note: str, *marks: rx.Component) -> rx.Component:
+    def part(name: str, said: str, note: rx.Var[str] | str, *marks: rx.Component) -> rx.Component:
         return rx.el.div(rx.el.dt(name), rx.el.dd(said, " ", *marks), rx.el.dd(note, class_name="figure-note"))
 
     naming = rx.cond(row.naming != "", render_chip(row.naming, row.naming_state, "status"))

@@ -18,7 +18,7 @@ from ..components.operator import (
     render_submit_button,
     render_text_field,
 )
-from ..components.panels import render_event_button, render_expandable, render_muted_text, render_rows
+from ..components.panels import HtmlAttribute, render_event_button, render_expandable, render_muted_text, render_rows
 from ..operator import OperatorState
 from .connect_state import CHOOSE, CONNECT, DISCONNECT, INSTRUCT, REPLACE_KEYS, TEST, ConnectState
 from .state import SetupState
@@ -193,7 +193,7 @@ def _render_instruction(step: ConnectionStep) -> rx.Component:
 
 
 def _render_field(field: ConnectionField) -> rx.Component:
-    shared = {"name": field.name, "required": field.is_required}
+    shared: dict[str, HtmlAttribute] = {"name": field.name, "required": field.is_required}
     typed = {**shared, "placeholder": field.placeholder, "spell_check": False, "auto_complete": "off"}
     checkbox = rx.el.input(type="checkbox", default_checked=field.default != "", **shared)
     text = rx.el.input(default_value=field.default, auto_capitalize="none", **typed)

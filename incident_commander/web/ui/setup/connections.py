@@ -131,8 +131,10 @@ def render_alerts_step() -> rx.Component:
 
 
 def _fill_in_secret(snippet: str) -> rx.Var[str]:
-    return rx.Var.create(snippet).replace(
-        snippets.SECRET, rx.cond(_HAS_SECRET, ShownSecretState.secret, snippets.SECRET)
+    return (
+        rx.Var.create(snippet)
+        .replace(snippets.SECRET, rx.cond(_HAS_SECRET, ShownSecretState.secret, snippets.SECRET))
+        .to(str)
     )
 
 

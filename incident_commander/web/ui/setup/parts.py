@@ -11,7 +11,7 @@ from ..components.health import render_health_rows
 from ..components.help import render_help_link
 from ..components.icons import render_icon
 from ..components.operator import has_viewer_right, render_hidden_field, render_submit_button
-from ..components.panels import render_muted_text, render_rows
+from ..components.panels import HtmlAttribute, render_muted_text, render_rows
 from ..operator import OperatorState
 from .state import SetupState
 
@@ -123,7 +123,7 @@ def render_step_result(name: str) -> rx.Component:
 
 
 def _render_details(
-    name: str, heading: rx.Component, purpose: str, *content: rx.Component, **attributes: object
+    name: str, heading: rx.Component, purpose: str, *content: rx.Component, **attributes: HtmlAttribute
 ) -> rx.Component:
     step = get_step_status(name)
     status = rx.cond(

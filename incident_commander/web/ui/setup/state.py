@@ -7,7 +7,7 @@ from typing import cast
 from urllib.parse import urlsplit
 
 import reflex as rx
-from reflex.event import EventHandler
+from reflex.event import EventCallback
 
 from incident_commander.core.access.bind import is_loopback
 from incident_commander.core.access.open_reading import check_visitor_access, is_open_by_default
@@ -76,12 +76,12 @@ ShownSecretState = cast(ShownSecret, _SECRET_STATE)
 
 def _handle_change(
     control: str | Callable[[Form], str],
-) -> Callable[[Callable[["SetupState", Setup, str, Form], Awaitable[SetupResult]]], EventHandler]:
+) -> Callable[[Callable[[SetupState, Setup, str, Form], Awaitable[SetupResult]]], EventCallback[Form]]:
     """Turn a method into the handler of a form, which shows the method's result in its step and reads Setup again."""
 
-    def decorate(method: Callable[["SetupState", Setup, str, Form], Awaitable[SetupResult]]) -> EventHandler:
+    def decorate(method: Callable[[SetupState, Setup, str, Form], Awaitable[SetupResult]]) -> EventCallback[Form]:
         @wraps(method)
-        async def apply(state: "SetupState", operations: Operations, by: str, form: Form) -> str:
+        async def apply(state: SetupState, operations: Operations, by: str, form: Form) -> str:
             async with state:
                 state.outcome, state.progress = SetupResult(), []
             outcome = await method(state, operations.setup, by, form)

@@ -164,7 +164,7 @@ def _certificate() -> rx.Component:
 
 
 def _tamper(what: Tampering) -> EventSpec:
-    return TransparencyState.tamper(what)  # type: ignore[misc]  # mypy cannot read a handler with arguments
+    return TransparencyState.tamper(what)
 
 
 def _proof_step(row: ProofStep) -> rx.Component:

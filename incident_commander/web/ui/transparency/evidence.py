@@ -54,7 +54,7 @@ def render_claim(row: ClaimRow) -> rx.Component:
 
 def ask_for(claim_id: rx.Var[str] | str) -> EventSpec:
     """Return the event that loads the evidence of a statement."""
-    return TransparencyState.open_claim(claim_id)  # type: ignore[misc]  # mypy cannot read a handler with arguments
+    return TransparencyState.open_claim(claim_id)
 
 
 def render_claim_evidence(claim_id: rx.Var[str] | str) -> rx.Component:

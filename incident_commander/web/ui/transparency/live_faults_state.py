@@ -153,7 +153,7 @@ class LiveFaultsState(OperatorState):
 
 async def _looks(
     operations: Operations,
-) -> AsyncGenerator[tuple[Sequence[FaultChange], Sequence[Quarantined], IncidentRecord | None], None]:
+) -> AsyncGenerator[tuple[Sequence[FaultChange], Sequence[Quarantined], IncidentRecord | None]]:
     """Yield the faults, the quarantines and the newest vote now and after each commit, at most every TELL_SECONDS."""
     changed = asyncio.Event()
     unsubscribe = operations.database.subscribe(lambda _: changed.set())

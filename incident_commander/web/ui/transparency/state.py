@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import TypeVar
 from urllib.parse import urlencode
 
 import reflex as rx
@@ -46,8 +45,6 @@ from ..services import NotRunning, get_recording_services
 from .address import PATH, TABS, YOURS, Place
 from .charts import draw_reliability
 from .own_run_state import get_own_recording
-
-View = TypeVar("View")
 
 
 class CardRow(Value):
@@ -240,7 +237,7 @@ class TransparencyState(rx.State):
         self.services, self.analytics = RecordedServicesView(), AnalyticsView()
 
 
-async def _compute_view(view_of: Callable[[Recording], View], recording: Recording) -> View:
+async def _compute_view[View](view_of: Callable[[Recording], View], recording: Recording) -> View:
     """Compute a view in a thread, and convert the times in its stored sentences to the reader's time zone."""
     return await asyncio.to_thread(lambda: localise_view_times(view_of(recording), recording.courses.start))
 

@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import logging
 from collections.abc import AsyncGenerator, Callable
-from typing import TypeVar
 
 import reflex as rx
 from reflex.event import EventSpec
@@ -34,7 +33,6 @@ from .supposing import MetricRow, NotSupposable, build_what_if_metric_rows, pars
 
 log = logging.getLogger(__name__)
 
-T = TypeVar("T")
 
 _MAX_SEARCH_ROWS = 100
 
@@ -149,7 +147,7 @@ class WhatIfState(rx.State):
             self.is_search_complete = False
         await self._compute(_search_variants(recording), self._hear, turn)
 
-    async def _compute(self, source: AsyncGenerator[T, None], take: Callable[[T], None], turn: int) -> None:
+    async def _compute[T](self, source: AsyncGenerator[T], take: Callable[[T], None], turn: int) -> None:
         """Pass the results of a source to `take` until the viewer leaves or starts another computation."""
         problem = ""
         presence = Presence(self.router.session.client_token)
@@ -207,11 +205,11 @@ class WhatIfState(rx.State):
         return recording
 
 
-async def _replay_vote(recording: Recording, question: WhatIfQuestion) -> AsyncGenerator[Replay, None]:
+async def _replay_vote(recording: Recording, question: WhatIfQuestion) -> AsyncGenerator[Replay]:
     yield await get_recording_services().counterfactuals.ask(recording, question)
 
 
-async def _search_variants(recording: Recording) -> AsyncGenerator[TriedWhatIf, None]:
+async def _search_variants(recording: Recording) -> AsyncGenerator[TriedWhatIf]:
     async with contextlib.aclosing(get_recording_services().counterfactuals.search(recording)) as search:
         async for each in search:
             yield each

@@ -36,7 +36,7 @@ class AcknowledgementOffer:
     choices: tuple[CardChoice, ...]
     is_done: bool = False
 
-    def lead_with(self, choice: CardChoice) -> "AcknowledgementOffer":
+    def lead_with(self, choice: CardChoice) -> AcknowledgementOffer:
         """Return the offer with one of its choices as the primary button."""
         return replace(self, choices=tuple(sorted(self.choices, key=lambda other: other != choice)))
 

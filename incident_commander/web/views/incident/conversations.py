@@ -105,7 +105,7 @@ class Conversations:
     `model` is replaced when an admin connects or disconnects a model.
     """
 
-    def __init__(self, database: Database, model: "ModelAnswers | None") -> None:
+    def __init__(self, database: Database, model: ModelAnswers | None) -> None:
         self._database, self.model = database, model
         self._answering: set[str] = set()
 
@@ -119,7 +119,7 @@ class Conversations:
             async with self._database.write() as unit:
                 await unit.values.delete(key)
 
-    async def ask(self, data: IncidentData, asker: Asker, question: str) -> AsyncGenerator[Exchange, None]:
+    async def ask(self, data: IncidentData, asker: Asker, question: str) -> AsyncGenerator[Exchange]:
         """Yield an immediate answer from stored data, followed by the model's partial answers as they stream in.
 
         The last item is the final answer.
@@ -155,8 +155,8 @@ class Conversations:
             self._answering.discard(asker.key)
 
     async def _replies(
-        self, model: "ModelAnswers", record: IncidentRecord, inquiry: Inquiry, asked: Exchange, key: _Key
-    ) -> AsyncGenerator[Exchange, None]:
+        self, model: ModelAnswers, record: IncidentRecord, inquiry: Inquiry, asked: Exchange, key: _Key
+    ) -> AsyncGenerator[Exchange]:
         """Stream the model's replies. A slow consumer skips intermediate states and never blocks the model."""
         replies: asyncio.Queue[ModelReply | None] = asyncio.Queue()
         answering = asyncio.create_task(model.answer(record, inquiry, replies.put_nowait))

@@ -116,7 +116,7 @@ class SlackThreads:
             log.exception("incident=<%s> | an answer could not be sent to Slack", mention.incident)
         await self._store(mention, is_done=True)
 
-    async def _answers(self, mention: SlackMention) -> AsyncGenerator[Exchange, None]:
+    async def _answers(self, mention: SlackMention) -> AsyncGenerator[Exchange]:
         if not self._may_ask(mention) or not mention.incident:
             yield _notice(_NO_INCIDENT if self._may_ask(mention) else _NOT_ALLOWED)
             return

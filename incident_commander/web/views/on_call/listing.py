@@ -40,7 +40,7 @@ class OnCallListing:
     page: int = 1
 
     @classmethod
-    def of(cls, query: Mapping[str, str], file: RoutingFile | None) -> "OnCallListing":
+    def of(cls, query: Mapping[str, str], file: RoutingFile | None) -> OnCallListing:
         """Return the listing that a URL's query asks for, or the nearest one that exists."""
         tab = query["tab"] if query.get("tab") in SECTIONS else "schedules"
         first = cls(tab, query.get("q", "").strip()[:MAX_SEARCH_CHARACTERS])

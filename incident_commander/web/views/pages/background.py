@@ -4,17 +4,15 @@ import asyncio
 import logging
 import time
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Generic, TypeVar
 
 from cachetools import LRUCache
 
 log = logging.getLogger(__name__)
 
-T = TypeVar("T")
 FRESH_SECONDS, PATIENCE_SECONDS = 30.0, 0.1
 
 
-class Background(Generic[T]):
+class Background[T]:
     """The latest results of slow reads, by key. `due` has the time at which each is read again."""
 
     def __init__(self) -> None:

@@ -124,7 +124,7 @@ class _Section:
     rows: list[IncidentSummaryRow]
     href: str
 
-    def split(self, size: int, total: int, label: str, other: str) -> tuple["_Section", "_Section"]:
+    def split(self, size: int, total: int, label: str, other: str) -> tuple[_Section, _Section]:
         """Split the section in two after its first `size` rows.
 
         The first part represents `total` incidents and has the heading `label`. The second part has the heading

@@ -10,7 +10,6 @@ import tempfile
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
 
 from cachetools import FIFOCache
 from pydantic import ValidationError
@@ -22,8 +21,6 @@ from incident_commander.demo.simulator.assumptions import load_assumptions, over
 from incident_commander.demo.simulator.scenarios import get_scenario
 
 from ..progress import ProgressReport
-
-T = TypeVar("T")
 
 MAX_CONCURRENT_RUNS = 2
 """The maximum number of concurrent runs. Each run keeps two processes busy."""
@@ -100,7 +97,7 @@ class DemoRuns:
         seed: int,
         assumed: Mapping[str, float] | None = None,
         faults: Mapping[Voter, VoterFault] | None = None,
-    ) -> AsyncGenerator[ProgressReport | Recording, None]:
+    ) -> AsyncGenerator[ProgressReport | Recording]:
         """Run a scenario, yielding progress reports and then the recording.
 
         Closing the generator (`contextlib.aclosing`) or cancelling it stops the run immediately.
@@ -121,7 +118,7 @@ class DemoRuns:
         override_assumptions(load_assumptions(), figures)
         return self._run(_Asked(chosen, seed, tuple(sorted(figures.items())), tuple(sorted((faults or {}).items()))))
 
-    async def _run(self, asked: _Asked) -> AsyncGenerator[ProgressReport | Recording, None]:
+    async def _run(self, asked: _Asked) -> AsyncGenerator[ProgressReport | Recording]:
         if asked not in self._known:
             async with contextlib.aclosing(self._in_turn(asked)) as run:
                 async for each in run:
@@ -132,7 +129,7 @@ class DemoRuns:
         # After leaving the queue, so that a viewer who looks at the recording blocks nobody.
         yield self._known[asked]
 
-    async def _in_turn(self, asked: _Asked) -> AsyncGenerator[ProgressReport | Recording, None]:
+    async def _in_turn(self, asked: _Asked) -> AsyncGenerator[ProgressReport | Recording]:
         if len(self._line) >= self._at_once + self._max_waiting:
             raise TooManyQueuedRuns(
                 f"{self._max_waiting} runs are already waiting; try again in a minute, or play a recording meanwhile"
@@ -162,7 +159,7 @@ async def _record_run(
     options: Sequence[str],
     services: Mapping[str, str] | None,
     patience_seconds: float,
-) -> AsyncGenerator[ProgressReport | Recording, None]:
+) -> AsyncGenerator[ProgressReport | Recording]:
     """Execute one run in its own process group and temporary folder. Both are always removed afterwards."""
     loop = asyncio.get_running_loop()
     deadline = loop.time() + patience_seconds
@@ -189,16 +186,15 @@ async def _record_run(
             _end(process)
 
 
-async def _before(deadline: float, awaited: Awaitable[T]) -> T:
+async def _before[T](deadline: float, awaited: Awaitable[T]) -> T:
     """Await a result, and raise TimeoutError if the event loop's clock reaches the deadline first."""
-    # In Python 3.11, asyncio.wait_for ignores a cancellation that arrives together with the result.
     async with asyncio.timeout_at(deadline):
         return await awaited
 
 
 def _start(
     program: Sequence[str], asked: _Asked, options: Sequence[str], services: Mapping[str, str] | None, folder: Path
-) -> "subprocess.Popen[bytes]":
+) -> subprocess.Popen[bytes]:
     command = [*program, "scenario", "record", asked.scenario, "--seed", str(asked.seed)]
     command += ["--out", str(folder / RECORDING), "--progress", *options]
     for name, value in asked.figures:
@@ -225,7 +221,7 @@ def _start(
 
 
 @contextlib.asynccontextmanager
-async def _output(process: "subprocess.Popen[bytes]") -> AsyncIterator[asyncio.StreamReader]:
+async def _output(process: subprocess.Popen[bytes]) -> AsyncIterator[asyncio.StreamReader]:
     """Read a process's standard output without blocking the event loop."""
     loop = asyncio.get_running_loop()
     reader = asyncio.StreamReader()
@@ -236,7 +232,7 @@ async def _output(process: "subprocess.Popen[bytes]") -> AsyncIterator[asyncio.S
         transport.close()
 
 
-def _end(process: "subprocess.Popen[bytes]") -> None:
+def _end(process: subprocess.Popen[bytes]) -> None:
     """Kill any remaining processes in the process group. None of them needs to finish."""
     if process.returncode is None:
         with contextlib.suppress(ProcessLookupError):

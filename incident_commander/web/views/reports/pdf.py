@@ -48,7 +48,7 @@ class _Block(TypedDict, total=False):
     """An element of the document; `kind` is its HTML tag."""
 
     kind: str
-    children: list["_Block"]
+    children: list[_Block]
     runs: list[_Run]
     start: int
     align: str

@@ -283,7 +283,7 @@ def looked_up(url: str) -> dict[str, str] | None:
     return next((row for row in rows if row["name"] == "end of life" and row["state"] != "off"), None)
 
 
-def command(folder: Path, front: Front, *arguments: str) -> "subprocess.CompletedProcess[str]":
+def command(folder: Path, front: Front, *arguments: str) -> subprocess.CompletedProcess[str]:
     reach = {name: value for name, value in os.environ.items() if name.startswith("AWS_")}
     told = {f"IC_{name.upper()}": str(value) for name, value in EVERYTHING.items()}
     return run(folder, "doctor", *arguments, **reach, **told, IC_AI_REGION=REGION)

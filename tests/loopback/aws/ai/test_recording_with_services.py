@@ -17,7 +17,7 @@ pytestmark = pytest.mark.loopback
 FILE = f"{SCENARIO}-{UNCONFIRMED_SEED}.json"
 
 
-def record(folder: Path, *arguments: str, **settings: str) -> "subprocess.CompletedProcess[str]":
+def record(folder: Path, *arguments: str, **settings: str) -> subprocess.CompletedProcess[str]:
     """`record-scenarios` for the one scenario."""
     command = ["record-scenarios", "--only", SCENARIO, "--seed", str(UNCONFIRMED_SEED)]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("IC_")}

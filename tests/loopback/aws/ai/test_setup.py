@@ -266,7 +266,7 @@ async def test_a_denied_call_prints_the_statement_that_is_missing(control: Contr
     assert f"arn:aws:s3:::{BUCKET}/docs/incident-commander/*" in str(steps["knowledge"].statement)
 
 
-def command(folder: Path, front: Front, *arguments: str) -> "subprocess.CompletedProcess[str]":
+def command(folder: Path, front: Front, *arguments: str) -> subprocess.CompletedProcess[str]:
     reach = {name: value for name, value in os.environ.items() if name.startswith("AWS_")}
     return run(folder, "setup", "aws", *arguments, **reach, IC_AI_REGION=REGION, IC_KNOWLEDGE_BASE_ID=BASE)
 

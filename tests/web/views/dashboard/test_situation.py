@@ -16,7 +16,6 @@ from tests.web.ui import story
 
 from .test_loading import close, respond
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 ROUTES = """
 [people.Ana]
 notify = "json://127.0.0.1:9/ana"

@@ -16,8 +16,6 @@ from incident_commander.web.views.pages.incident.questions import search_inciden
 from incident_commander.web.views.pages.loading import Pages
 from tests.core.access.team import team_in
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 
 @pytest.fixture
 async def team(tmp_path):

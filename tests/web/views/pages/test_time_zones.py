@@ -17,8 +17,6 @@ from tests.core.access.team import team_in
 from tests.running import REPOSITORY
 from tests.web.views.addresses import INCIDENT_VIEWS
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
-
 KOLKATA = ZoneInfo("Asia/Kolkata")
 CLOCK = re.compile(r"(?<![\w:.+-])\d\d:\d\d(?::\d\d)?(?![\w:])")
 QUOTATION = re.compile(r'"[^"<>]*"|&quot;.*?&quot;')

@@ -55,7 +55,7 @@ def parse_routing_regex(pattern: str) -> RouteExpression:
     try:
         _require_short(pattern)
         parts = convert_python_pattern(pattern, from_start=False, is_json=True)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return _convert_formula(((UNKNOWN,),), pattern)
     checks = tuple(FieldCheck(PayloadField(), expression, is_pattern=True, holds=holds) for expression, holds in parts)
     return _convert_formula((checks,), pattern)
@@ -68,7 +68,7 @@ def parse_routing_template(template: str, integration_type: str) -> RouteExpress
     try:
         _require_short(template)
         formula = combine_values(reader.read(template))
-    except (ValueError, OverflowError, RecursionError):
+    except ValueError, OverflowError, RecursionError:
         formula = ((UNKNOWN,),)
     is_doubt_lost = not reader.is_understood and not any(UNKNOWN in term for term in formula)
     if is_doubt_lost or len(formula) > MAX_ALTERNATIVES or (is_group and _reads_legacy_fields(formula)):

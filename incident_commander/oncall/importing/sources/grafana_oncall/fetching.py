@@ -20,7 +20,7 @@ from ..pagination import (
     read_optional_list,
     read_optional_part,
 )
-from ..parsing import ShapeT, identify_entry, parse_response_entries
+from ..parsing import Shape, identify_entry, parse_response_entries
 from ..recent_alerts import READING_ALERTS, read_alert_history
 from ..source import COMPARED_PERIOD, ImportProgress, ReportProgress
 from . import shapes
@@ -108,7 +108,9 @@ class _Api:
     report: ReportProgress
     findings: list[model.ImportFinding]
 
-    async def all(self, shape: type[ShapeT], resource: str, filters: Parameters | None = None) -> list[ShapeT]:
+    async def all[ShapeT: Shape](
+        self, shape: type[ShapeT], resource: str, filters: Parameters | None = None
+    ) -> list[ShapeT]:
         """Read a list by page number, because its links use the server's own idea of its address."""
         items: dict[str, JsonValue] = {}
         self._progress(resource, 0)

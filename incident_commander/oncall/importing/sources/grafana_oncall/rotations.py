@@ -41,7 +41,7 @@ class Recurrence:
     delay: timedelta = timedelta()
 
     @classmethod
-    def of(cls, shift: shapes.GrafanaShift, schedule: shapes.GrafanaSchedule, now: datetime) -> "Recurrence":
+    def of(cls, shift: shapes.GrafanaShift, schedule: shapes.GrafanaSchedule, now: datetime) -> Recurrence:
         """Raises ValueError or ZoneInfoNotFoundError if the shift cannot be used."""
         if shift.duration <= 0 or (shift.interval or 1) > MAX_INTERVAL:
             raise ValueError("the duration or the interval is out of range")
@@ -86,7 +86,7 @@ class Recurrence:
     def moment(self, local: datetime) -> datetime:
         return local.replace(tzinfo=self.zone).astimezone(UTC)
 
-    def part(self, delay: timedelta, duration: timedelta) -> "Recurrence":
+    def part(self, delay: timedelta, duration: timedelta) -> Recurrence:
         """Return the recurrence of a part of each event."""
         return replace(self, start=self.start + delay, duration=duration, delay=self.delay + delay)
 

@@ -19,7 +19,7 @@ from ..pagination import (
     read_optional_list,
     read_optional_part,
 )
-from ..parsing import ShapeT, parse_response_entries, parse_response_object
+from ..parsing import Shape, parse_response_entries, parse_response_object
 from ..source import COMPARED_PERIOD, ReportProgress
 from . import shapes
 from .shapes import OpsgenieEnvelope
@@ -157,11 +157,13 @@ class OpsgenieFetcher:
         ]
         return [each for each in rules if each]
 
-    async def _one(self, shape: type[ShapeT], path: str, parameters: Parameters | None = None) -> ShapeT | None:
+    async def _one[ShapeT: Shape](
+        self, shape: type[ShapeT], path: str, parameters: Parameters | None = None
+    ) -> ShapeT | None:
         answer = await self.client.get(OpsgenieEnvelope[dict[str, JsonValue]], path, parameters)
         return parse_response_object(shape, answer.data, path, self.findings)
 
-    async def _list(
+    async def _list[ShapeT: Shape](
         self, shape: type[ShapeT], path: str, parameters: Parameters | None = None, stage: ImportStage | None = None
     ) -> list[ShapeT]:
         page = await self.client.get(OpsgenieEnvelope[list[JsonValue]], path, parameters)

@@ -1,14 +1,13 @@
 """Describes the parts of Opsgenie's responses that are imported."""
 
 from datetime import timedelta
-from typing import Generic, Literal, TypeVar
+from typing import Literal
 
 from pydantic import AwareDatetime, ConfigDict, Field, JsonValue
 from pydantic.alias_generators import to_camel
 
 from ..parsing import Shape, ZoneName
 
-T = TypeVar("T")
 Day = Literal["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"]
 Unit = Literal["seconds", "minutes", "hours", "days"]
 _MAX_AMOUNT = 1_000_000
@@ -24,7 +23,7 @@ class Paging(_Shape):
     next: str = ""
 
 
-class OpsgenieEnvelope(_Shape, Generic[T]):
+class OpsgenieEnvelope[T](_Shape):
     """The envelope of every response."""
 
     data: T

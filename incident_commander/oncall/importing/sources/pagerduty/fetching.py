@@ -20,7 +20,7 @@ from ..pagination import (
     read_optional_list,
     read_optional_part,
 )
-from ..parsing import ShapeT, identify_entry, parse_response_entries, parse_response_object
+from ..parsing import Shape, identify_entry, parse_response_entries, parse_response_object
 from ..source import COMPARED_PERIOD, ReportProgress
 from . import shapes
 from .shapes import PagerDutyEnvelope, PagerDutyPage, PagerDutyReference
@@ -118,7 +118,9 @@ class PagerDutyFetcher:
             )
         return schedule
 
-    async def _read_schedule(self, listed: PagerDutyReference, request: Awaitable[ShapeT | None]) -> ShapeT | None:
+    async def _read_schedule[ShapeT: Shape](
+        self, listed: PagerDutyReference, request: Awaitable[ShapeT | None]
+    ) -> ShapeT | None:
         schedule = await read_optional_part(request, f"Schedule {listed.title}", self.findings, KEEPS_EARLIER_IMPORT)
         if schedule is None:
             self.account.unread_schedules[listed.id] = listed
@@ -187,15 +189,17 @@ class PagerDutyFetcher:
         router = await read_optional_part(rules, subject, self.findings, TAKES_OTHER_ROUTES)
         return (orchestration, router) if orchestration and router else None
 
-    async def _get(self, shape: type[ShapeT], path: str, parameters: Parameters | None) -> ShapeT:
+    async def _get[ShapeT: Shape](self, shape: type[ShapeT], path: str, parameters: Parameters | None) -> ShapeT:
         return await self.client.get(shape, path, parameters, _V3_HEADERS if path.startswith("v3/") else None)
 
-    async def _one(self, shape: type[ShapeT], path: str, parameters: Parameters | None = None) -> ShapeT | None:
+    async def _one[ShapeT: Shape](
+        self, shape: type[ShapeT], path: str, parameters: Parameters | None = None
+    ) -> ShapeT | None:
         return parse_response_object(
             shape, (await self._get(PagerDutyEnvelope, path, parameters)).entry, path, self.findings
         )
 
-    async def _list(
+    async def _list[ShapeT: Shape](
         self, shape: type[ShapeT], path: str, parameters: Parameters | None = None, stage: ImportStage | None = None
     ) -> list[ShapeT]:
         listed: dict[str, JsonValue] = {}

@@ -1,7 +1,7 @@
 """Operations on RDS and Aurora: reboot, fail over, and grow the storage."""
 
 from datetime import datetime
-from typing import Generic, Literal, TypeVar
+from typing import Literal
 
 from pydantic import AliasPath, Field
 
@@ -74,10 +74,7 @@ class DesiredStorageSize(Value):
     gib: int
 
 
-G = TypeVar("G", RestartedAfter, Zone, DesiredStorageSize)
-
-
-class _OfInstance(AwsOperation[RdsInstance, InstanceState, G], Generic[G]):
+class _OfInstance[G: (RestartedAfter, Zone, DesiredStorageSize)](AwsOperation[RdsInstance, InstanceState, G]):
     """The base class for operations on a database instance."""
 
     wait_seconds = 900.0
@@ -85,7 +82,7 @@ class _OfInstance(AwsOperation[RdsInstance, InstanceState, G], Generic[G]):
     async def read(self, token: str, goal: G | None) -> InstanceState:
         return self._summarise(await self._read_instance())
 
-    def _summarise(self, instance: "_Instance") -> InstanceState:
+    def _summarise(self, instance: _Instance) -> InstanceState:
         return InstanceState(
             status=instance.status,
             zone=instance.availability_zone,
@@ -97,7 +94,7 @@ class _OfInstance(AwsOperation[RdsInstance, InstanceState, G], Generic[G]):
             iops=instance.iops,
         )
 
-    async def _read_instance(self) -> "_Instance":
+    async def _read_instance(self) -> _Instance:
         return await self._read_first(
             _Instance, "DBInstances", "rds:DescribeDBInstances", {"DBInstanceIdentifier": self.resource.name}
         )

@@ -93,7 +93,7 @@ class StopDeployment(ReleaseRollback[DeploymentGroup, DeploymentState, StoppedDe
             headway=Headway(completed=back.succeeded),
         )
 
-    async def _info(self, deployment: str) -> "_Deployment":
+    async def _info(self, deployment: str) -> _Deployment:
         asked = {"deploymentId": deployment}
         return await self.aws.read(_Deployment, "codedeploy", "GetDeployment", asked)
 

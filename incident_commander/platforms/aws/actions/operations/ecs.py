@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Generic, Literal, TypeVar
+from typing import Literal
 
 from pydantic import AliasPath, Field
 
@@ -125,16 +125,13 @@ class Replaced(Value):
     deployment: str
 
 
-G = TypeVar("G", DesiredTaskCount, Replaced, EcsTaskDefinition)
-
-
-class _OfService(AwsOperation[EcsService, EcsState, G], Generic[G]):
+class _OfService[G: (DesiredTaskCount, Replaced, EcsTaskDefinition)](AwsOperation[EcsService, EcsState, G]):
     """The base class for operations on an ECS service."""
 
     async def read(self, token: str, goal: G | None) -> EcsState:
         return (await self._service()).state()
 
-    async def _service(self) -> "_Service":
+    async def _service(self) -> _Service:
         asked = {"cluster": self.resource.cluster, "services": [self.resource.name]}
         service = await self._read_first(_Service, "services", "ecs:DescribeServices", asked)
         if service.status == "INACTIVE":
@@ -295,9 +292,7 @@ class PreviousDefinition(_OfService[EcsTaskDefinition], ReleaseRollback[EcsServi
             {"values": values or (_refer_to_definitions("images and settings", *arns),), "release_advice": advice}
         )
 
-    async def _choose_release(
-        self, service: "_Service", records: ReleaseRecords | None
-    ) -> tuple[EcsRelease, EcsRelease]:
+    async def _choose_release(self, service: _Service, records: ReleaseRecords | None) -> tuple[EcsRelease, EcsRelease]:
         """Return the release to roll back to and the present one."""
         place = self.resource.cluster, self.resource.name
         releases = await read_releases(self.aws, *place, service.deployments)

@@ -33,7 +33,7 @@ class EcsRelease:
     has_served: bool
     digests: dict[str, str] = field(default_factory=dict)
 
-    def list_other_images(self, other: "EcsRelease") -> list[str]:
+    def list_other_images(self, other: EcsRelease) -> list[str]:
         """Return the containers that are known to have run another image in the other release."""
         return [name for name, digest in self.digests.items() if other.digests.get(name, digest) != digest]
 

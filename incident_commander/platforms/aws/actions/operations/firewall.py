@@ -1,7 +1,7 @@
 """Operations on WAF rules: lower a rate limit, and switch a rule from count to block."""
 
 import math
-from typing import Generic, Literal, TypeVar
+from typing import Literal
 
 from pydantic import AliasPath, BaseModel, ConfigDict, Field, TypeAdapter
 
@@ -75,10 +75,9 @@ class RuleAction(Value):
 
 
 _OBJECT: TypeAdapter[dict[str, object]] = TypeAdapter(dict[str, object])
-G = TypeVar("G", DesiredRateLimit, RuleAction)
 
 
-class _OfRule(AwsOperation[WafRule, WafRuleState, G], Generic[G]):
+class _OfRule[G: (DesiredRateLimit, RuleAction)](AwsOperation[WafRule, WafRuleState, G]):
     """The base class for operations on a WAF rule.
 
     Each operation reads the web ACL and writes all of it back, together with the lock token that the read returned. If
@@ -116,10 +115,10 @@ class _OfRule(AwsOperation[WafRule, WafRuleState, G], Generic[G]):
     def _identify(self) -> dict[str, str]:
         return {"Name": self.resource.web_acl, "Id": self.resource.web_acl_id, "Scope": self.resource.scope}
 
-    async def _web_acl(self) -> "_Found":
+    async def _web_acl(self) -> _Found:
         return await self.aws.read(_Found, "wafv2", "GetWebACL", self._identify())
 
-    def _state_in(self, found: "_Found") -> WafRuleState:
+    def _state_in(self, found: _Found) -> WafRuleState:
         rules = [_Rule.model_validate(each) for each in found.web_acl.rules]
         rule = next((each for each in rules if each.name == self.resource.rule), None)
         if rule is None:

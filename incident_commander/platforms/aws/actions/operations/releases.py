@@ -1,14 +1,15 @@
 """Defines the base class of the rollbacks that find their earlier release when they are planned."""
 
 from abc import abstractmethod
-from typing import Generic, NamedTuple
+from typing import NamedTuple
 
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.aws.sdk import Aws
+from incident_commander.core.base import Value
 from incident_commander.core.fixes.plan import EarlierRelease
 from incident_commander.core.telemetry import Change
 
-from ..operation import AwsOperation, G, Impossible, R, S
+from ..operation import ActionResource, AwsOperation, Impossible
 
 DEPLOY_AGAIN = "Deploy the earlier code again from your pipeline"
 """The remedy if a rollback is impossible."""
@@ -35,7 +36,7 @@ class FoundRelease(NamedTuple):
     writes: tuple[tuple[str, str], ...] = ()
 
 
-class ReleaseRollback(AwsOperation[R, S, G], Generic[R, S, G]):
+class ReleaseRollback[R: ActionResource, S: Value, G: Value](AwsOperation[R, S, G]):
     """A rollback that deploys exactly the release in its plan, or refuses.
 
     Attributes:

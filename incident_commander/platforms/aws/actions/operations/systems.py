@@ -88,7 +88,7 @@ class _OfParameter(AwsOperation[ListedParameter, ParameterState, Text]):
             data_type=newest.data_type,
         )
 
-    async def _read_versions(self) -> list["_Version"]:
+    async def _read_versions(self) -> list[_Version]:
         history = await self.aws.read_all(_History, "ssm", "GetParameterHistory", {"Name": self.resource.name})
         return sorted(history.parameters, key=lambda stored: stored.version)
 

@@ -55,7 +55,7 @@ class AwsListing:
             known = (*discoveries[name].resources, *discoveries[name].former)
             self._ever_discovered += [old.entry.as_discovered(name, old.tagged) for old in known]
 
-    def find_changed(self, resource_id: str, service: ServiceName) -> "AnyResource | None":
+    def find_changed(self, resource_id: str, service: ServiceName) -> AnyResource | None:
         """Return the resource of an action that has begun, even if it has lost its tag since."""
         earlier = (old for old in self._ever_discovered if (old.id, old.service) == (resource_id, service))
         return self.resources.find_by_id(resource_id, service) or next(earlier, None)

@@ -57,7 +57,7 @@ class AccountDiscovery(Value):
     former: tuple[DiscoveredResource, ...] = ()
     skipped: tuple[SkippedResource, ...] = ()
 
-    def succeed(self, earlier: "AccountDiscovery", now: datetime) -> "AccountDiscovery":
+    def succeed(self, earlier: AccountDiscovery, now: datetime) -> AccountDiscovery:
         """Return this discovery with the resources of an earlier one that it lacks as former ones."""
         present = {resource.key for resource in self.resources}
         lost = [resource.updated({"lost_at": now}) for resource in earlier.resources]

@@ -45,7 +45,7 @@ class CloudWatchAlarm:
     select: str = ""
     children: tuple[str, ...] = ()
 
-    def for_labels(self, labels: Mapping[str, str]) -> "CloudWatchAlarm":
+    def for_labels(self, labels: Mapping[str, str]) -> CloudWatchAlarm:
         """Return an alarm on Metrics Insights with the metric that an alert's labels identify. Others stay the same."""
         if not (query := _SELECT.search(self.select)):
             return self

@@ -42,7 +42,7 @@ class AccountLookups:
         except AwsError as error:
             raise LookupFailed(redact_lookup_text(str(error))) from error
 
-    def home(self) -> "AccountLookups":
+    def home(self) -> AccountLookups:
         """Return the same account in the region of its global services."""
         return AccountLookups(self._place.home())
 

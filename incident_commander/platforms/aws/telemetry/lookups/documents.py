@@ -99,7 +99,7 @@ def _request(value: object, record: Record) -> Shown:
     return shown
 
 
-def _request_part(value: object, path: tuple[str, ...], readers: "_RequestReaders", depth: int) -> Shown:
+def _request_part(value: object, path: tuple[str, ...], readers: _RequestReaders, depth: int) -> Shown:
     if depth > _MAX_REQUEST_DEPTH:
         return ""
     if path in readers and (shown := readers[path](value)):

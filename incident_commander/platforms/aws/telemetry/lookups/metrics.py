@@ -59,13 +59,13 @@ def _filters(query: MetricQuery) -> dict[str, object]:
     return {name: value for name, value in filters.items() if value}
 
 
-def _narrow_metrics(metrics: Sequence["_Metric"], query: MetricQuery) -> Sequence["_Metric"]:
+def _narrow_metrics(metrics: Sequence[_Metric], query: MetricQuery) -> Sequence[_Metric]:
     """If too many metrics match, prefer those that have no other dimensions than the requested ones."""
     exact = [metric for metric in metrics if {each.name for each in metric.dimensions} == query.dimensions.keys()]
     return exact if exact and query.dimensions and len(metrics) > MAX_READ_METRICS else metrics
 
 
-def _data_request(metrics: Sequence["_Metric"], query: MetricQuery, period_seconds: int) -> dict[str, object]:
+def _data_request(metrics: Sequence[_Metric], query: MetricQuery, period_seconds: int) -> dict[str, object]:
     """Ask only for whole periods, because the sum over a part of one looks like a drop."""
     end = query.window.end.replace(second=0, microsecond=0)
     period = timedelta(seconds=period_seconds)

@@ -64,7 +64,7 @@ def parse_embedded_json(value: object) -> object:
         return value
     try:
         return json.loads(unquote(value) if value.startswith("%") else value)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

@@ -190,7 +190,7 @@ class CloudWatchMetrics:
             each.messages = tuple(message.value for message in result.messages)
         return found
 
-    async def _results(self, queries: Sequence[Mapping[str, object]], grid: CloudWatchGrid) -> tuple["_Result", ...]:
+    async def _results(self, queries: Sequence[Mapping[str, object]], grid: CloudWatchGrid) -> tuple[_Result, ...]:
         parameters = {
             "MetricDataQueries": list(queries),
             "StartTime": datetime.fromtimestamp(grid.start, UTC),

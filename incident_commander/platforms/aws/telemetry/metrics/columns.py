@@ -52,7 +52,7 @@ class CloudWatchGrid:
     final_until: int
 
     @classmethod
-    def of(cls, window: Window, now: float) -> "CloudWatchGrid":
+    def of(cls, window: Window, now: float) -> CloudWatchGrid:
         """Return the finest grid that CloudWatch has for a window, without the periods that have not settled."""
         age_days = (now - window.start.timestamp()) / 86400
         kept = (step for step in _STEPS_SECONDS if age_days < _KEPT_DAYS.get(step, math.inf))
@@ -84,7 +84,7 @@ class MetricColumn:
     period: int
 
     @classmethod
-    def of(cls, points: Mapping[float, float], grid: CloudWatchGrid, period: int, *, is_count: bool) -> "MetricColumn":
+    def of(cls, points: Mapping[float, float], grid: CloudWatchGrid, period: int, *, is_count: bool) -> MetricColumn:
         """Place values that are keyed by the start of their periods. Counts are converted to rates per second."""
         size, steps = grid.step_ends.size, max(1, period // grid.step)
         period = max(period, grid.step)
@@ -97,11 +97,11 @@ class MetricColumn:
                 is_sample[min(first + steps, size) - 1] = True
         return cls(grid, values, is_sample, period)
 
-    def with_values(self, values: FloatArray) -> "MetricColumn":
+    def with_values(self, values: FloatArray) -> MetricColumn:
         """Return the column with other values for the same times."""
         return replace(self, values=values)
 
-    def with_zeros(self) -> "MetricColumn":
+    def with_zeros(self) -> MetricColumn:
         """Return a count with 0 for the periods without events. Those whose values may be late or lost stay empty."""
         reported = np.flatnonzero(self.is_sample)
         if not reported.size:
@@ -117,7 +117,7 @@ class MetricColumn:
         values = np.where(is_zero, 0.0, self.values)
         return replace(self, values=values, is_sample=self.is_sample | (is_zero & ends_period))
 
-    def without_partial_count(self) -> "MetricColumn":
+    def without_partial_count(self) -> MetricColumn:
         """Return a count without its newest sample, if that is so low that AWS is probably still adding to it."""
         samples = np.flatnonzero(self.is_sample & np.isfinite(self.values))
         if samples.size < 2 or self.grid.step_ends[samples[-1]] <= self.grid.final_until:
@@ -129,7 +129,7 @@ class MetricColumn:
             else self
         )
 
-    def hold_previous_values(self) -> "MetricColumn":
+    def hold_previous_values(self) -> MetricColumn:
         """Return a steady metric in which the previous value stands in for one that is late or lost."""
         if not self._is_steady:
             return self

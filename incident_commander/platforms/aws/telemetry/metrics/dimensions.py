@@ -48,7 +48,7 @@ class MetricScope:
     is_own: bool = True
 
     @classmethod
-    def of(cls, metric: MetricIdentity) -> "MetricScope":
+    def of(cls, metric: MetricIdentity) -> MetricScope:
         """Return the scope of the resource that a metric is about."""
         environment = tuple(each for each in metric.dimensions if _last_word(each.name) in _ENVIRONMENT_WORDS)
         dimension = identifying_dimension(metric)

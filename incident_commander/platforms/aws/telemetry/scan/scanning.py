@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from decimal import Decimal
-from typing import TypeVar
 
 import numpy as np
 
@@ -35,7 +34,6 @@ _A_REQUEST = 24  # two weeks of this many metrics in the finest period fit into 
 _CALLS_PER_SERVICE = 8  # a generous average of the calls that describe a service and what it uses
 _NO_QUOTA = ("no service quota associated", "does not support quota retrieval")
 
-T = TypeVar("T")
 _Points = list[tuple[float, float]]
 
 
@@ -159,7 +157,7 @@ def _requests(limits: Sequence[Limited]) -> list[list[Limited]]:
     return [some for kind in kinds for some in _pages([e for e in limits if e[0].kind == kind], sizes.get(kind, 1))]
 
 
-def _pages(items: Sequence[T], size: int) -> list[list[T]]:
+def _pages[T](items: Sequence[T], size: int) -> list[list[T]]:
     return [list(items[first : first + max(1, size)]) for first in range(0, len(items) or 1, max(1, size))]
 
 

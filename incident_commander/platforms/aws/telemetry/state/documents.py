@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import cached_property
-from typing import TypeVar
 
 from pydantic import JsonValue
 from pydantic_core import to_jsonable_python
@@ -18,8 +17,6 @@ from incident_commander.platforms.aws.resource_types.resource_type import Read, 
 
 _REMEMBERED = timedelta(hours=24)
 """How long the earlier value of a setting is kept."""
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,11 +94,11 @@ class ResourceEntry:
         """Return the value that a method of its type returns, or None after an error."""
         return convert_to_json_value(self._guarded(method, None))
 
-    def all(self, method: Callable[[Document], Iterable[T]]) -> list[T]:
+    def all[T](self, method: Callable[[Document], Iterable[T]]) -> list[T]:
         """Return the items that a method of its type yields, or none after an error."""
         return self._guarded(lambda document: list(method(document)), [])
 
-    def _guarded(self, method: Callable[[Document], T], fallback: T) -> T:
+    def _guarded[T](self, method: Callable[[Document], T], fallback: T) -> T:
         try:
             return evaluate_on_document(method, self.document)
         except UnexpectedAnswer as error:
@@ -110,7 +107,7 @@ class ResourceEntry:
             return fallback
 
 
-def evaluate_on_document(function: Callable[[Document], T], document: Document) -> T:
+def evaluate_on_document[T](function: Callable[[Document], T], document: Document) -> T:
     """Apply a function of a type of resource to a document.
 
     Raises:

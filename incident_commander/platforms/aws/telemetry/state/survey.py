@@ -42,7 +42,7 @@ class AccountSurvey:
         for entry in entries:
             self.put(entry)
 
-    def copy(self) -> "AccountSurvey":
+    def copy(self) -> AccountSurvey:
         """Return a survey that can be changed without affecting this one."""
         other = AccountSurvey(self.where)
         other.entries = dict(self.entries)

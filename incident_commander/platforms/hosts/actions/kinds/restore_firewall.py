@@ -32,7 +32,7 @@ MAX_ARGUMENT_CHARACTERS = 700
 class FirewallFix(HostFix):
     """The undoing of a change, with one remedy for each of its `units`."""
 
-    remedies: tuple["FirewallRemedy", ...]
+    remedies: tuple[FirewallRemedy, ...]
 
 
 class HostRestoreFirewall(HostAction[FirewallFix]):
@@ -128,7 +128,7 @@ class HostRestoreFirewall(HostAction[FirewallFix]):
         return edit.model_dump(mode="json", include={"change", "elements", "is_undo"}) if edit else {}
 
 
-def _list_undos(units: Sequence[HostUnit], reading: "IncidentReading") -> Iterator[FirewallFix]:
+def _list_undos(units: Sequence[HostUnit], reading: IncidentReading) -> Iterator[FirewallFix]:
     from ...defects.readers import list_blocking_changes
 
     changes = {change.reference: change for change in reading.telemetry.changes}
@@ -161,7 +161,7 @@ def _find_defect(fix: FirewallFix, defects: Sequence[Defect]) -> Defect | None:
     return next((defect for defect in own if not defect.cures or fix.cures[0] in defect.cures), None)
 
 
-def _name_change(remedy: "FirewallRemedy") -> str:
+def _name_change(remedy: FirewallRemedy) -> str:
     edit = remedy.edit
     name = f"{edit.set_name or remedy.change.chain} {edit.rule or edit.chain_part or ', '.join(edit.elements)}"
     return shorten_text(name, MAX_ARGUMENT_CHARACTERS)

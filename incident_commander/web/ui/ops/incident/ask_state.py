@@ -64,7 +64,7 @@ class AskState(rx.State):
                     asked = exchange.id
         except _UNREADABLE as error:
             trouble = f"The question could not be answered: {error}"
-        except (DatabaseClosed, SQLAlchemyError):
+        except DatabaseClosed, SQLAlchemyError:
             log.exception("incident=<%s> | a question could not be answered", name)
             trouble = "The question could not be answered, because the database is not available."
         else:
@@ -79,7 +79,7 @@ class AskState(rx.State):
             await get_running_services().operations.conversations.clear(
                 str(form.get("incident"))[:200], Asker.of(CALLER.get())
             )
-        except (NotRunning, DatabaseClosed, SQLAlchemyError):
+        except NotRunning, DatabaseClosed, SQLAlchemyError:
             self.trouble = "The conversation could not be cleared. Try again in a moment."
         else:
             self.exchanges, self.trouble = [], ""

@@ -25,6 +25,7 @@ from incident_commander.web.ui.components.operator import (
 from incident_commander.web.ui.components.panels import render_event_button, render_expandable, render_muted_text
 from incident_commander.web.ui.operator import TOAST, OperatorState
 
+from ...components.panels import HtmlAttribute
 from ..bulk.controls import render_bulk_silence_dialog
 from ..silence_preview import create_preview_refresh_event, render_silence_preview
 from ..state import LiveState
@@ -60,7 +61,7 @@ def render_command_button(
     The command applies to the displayed incident, unless `fields` specifies another incident.
     """
     asked = {"do": do, "incident": LiveState.head.id, **fields}
-    run = PeopleState.command(asked)  # type: ignore[misc]
+    run = PeopleState.command(asked)
     action = rx.Var.create(asked).to_string()  # identifies the button that is pressed again after a sign-in
     fill = rx.Var.create({"action": action}).to_string()
     return rx.cond(
@@ -166,7 +167,7 @@ def render_command_menu() -> rx.Component:
     return render_dialog("more", "This incident", rx.cond(IS_OPEN, while_open, after_end), kind="menu")
 
 
-def _render_menu_group(title: str, *commands: rx.Component, **attributes: object) -> rx.Component:
+def _render_menu_group(title: str, *commands: rx.Component, **attributes: HtmlAttribute) -> rx.Component:
     return rx.el.details(rx.el.summary(title), *commands, class_name="menu-group", **attributes)
 
 

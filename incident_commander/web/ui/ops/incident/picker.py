@@ -53,7 +53,7 @@ def render_picker_button(
     label: rx.Component | str, name: str, style: str, alert: str = "", **fill: object
 ) -> rx.Component:
     """Render a button that opens the picker dialog and loads suggestions."""
-    asked = PickerState.find({"incident": LiveState.head.id, "alert": alert})  # type: ignore[misc]
+    asked = PickerState.find({"incident": LiveState.head.id, "alert": alert})
     filled = {"fingerprint": alert, "q": "", "action": f"{name} {alert}", **fill}
     sign_in = render_dialog_button(label, "operator", style, action=filled["action"])
     return rx.cond(has_viewer_right("respond"), render_dialog_button(label, name, style, asked, **filled), sign_in)
@@ -69,7 +69,7 @@ def render_picker_search() -> rx.Component:
         max_length=MAX_PARAMETER_LENGTH,
         auto_complete="off",
         disabled=~has_viewer_right("respond"),
-        on_change=lambda text: PickerState.find(  # type: ignore[misc]
+        on_change=lambda text: PickerState.find(
             {"incident": LiveState.head.id, "alert": PickerState.alert, "q": text}
         ).debounce(250),
         class_name="picker-search",

@@ -2,7 +2,9 @@
 
 import reflex as rx
 
+from ...components.panels import HtmlAttribute
 
-def render_selection_link(*children: rx.Component | str, href: str, **attributes: object) -> rx.Component:
+
+def render_selection_link(*children: rx.Component | str, href: str, **attributes: HtmlAttribute) -> rx.Component:
     """Render a link to another selection. Following it keeps the scroll position."""
     return rx.el.a(*children, href=href, prevent_scroll_reset=True, **attributes)

@@ -105,7 +105,7 @@ def render_source_query_button(signal: str) -> rx.Component:
     button = render_event_button(
         _OPENERS[signal],
         style="quiet-button source-button",
-        on_click=SourceQueryState.toggle(signal),  # type: ignore[misc]
+        on_click=SourceQueryState.toggle(signal),
         aria_expanded=_is_open(signal),
     )
     return rx.cond(_is_offered(signal), button)

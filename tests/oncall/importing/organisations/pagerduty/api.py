@@ -86,7 +86,7 @@ class Api:
     def zone(self, query, default):
         try:
             return ZoneInfo(query.get("time_zone", default)).key
-        except (KeyError, ValueError, OSError):
+        except KeyError, ValueError, OSError:
             raise invalid("Time zone is invalid.") from None
 
     def period(self, query, zone="UTC"):

@@ -24,7 +24,7 @@ class FieldCheck(NamedTuple):
     holds: bool = True
 
     @property
-    def opposite(self) -> "FieldCheck":
+    def opposite(self) -> FieldCheck:
         return self._replace(holds=not self.holds)
 
     def passes(self, payload: object) -> bool:

@@ -8,7 +8,7 @@ import json
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from incident_commander.oncall.payload_fields import MISSING, PayloadField
 
@@ -16,7 +16,7 @@ from ...conditions import escape_re2_literal
 from .logic import ALWAYS, NEVER, UNKNOWN, FieldCheck, Formula, is_plain_text, join_all, join_any, require_check
 from .patterns import convert_python_pattern
 
-Operand: TypeAlias = Any
+type Operand = Any
 """A `PayloadField`, a constant, `MISSING` or `OPAQUE`."""
 
 OPAQUE: Operand = object()

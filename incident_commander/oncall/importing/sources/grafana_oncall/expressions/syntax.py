@@ -16,7 +16,7 @@ class SyntaxNode(NamedTuple):
 
     kind: str
     value: Any = None
-    parts: tuple["SyntaxNode", ...] = ()
+    parts: tuple[SyntaxNode, ...] = ()
 
 
 def parse_template(template: str) -> tuple[SyntaxNode, ...]:
