@@ -56,6 +56,8 @@ _STOP_REASONS = {
 _CATEGORY = re.compile(r"[a-z_]{1,40}")
 _DROPPED = (httpx2.ReadError, httpx2.WriteError, httpx2.RemoteProtocolError)
 _ANY_TOOL = cast(ToolChoice, {"any": {}})
+_ANTHROPIC_VERSION = "2023-06-01"
+"""The API version that gateways implement. The library's default is a later one, which refuses a temperature."""
 _UNUSED_KEY = "unused"
 """A dummy key that stops a vendor's library from looking for credentials. The HTTP client sends the real key."""
 
@@ -196,7 +198,7 @@ async def _anthropic(
     messages = dialect.messages(request, collector.streamed.origin)
     collector.streamed.last_sent = messages[-1]
     model = Model(
-        client_args=_client_arguments(endpoint, http),
+        client_args=_client_arguments(endpoint, http) | {"default_headers": {"anthropic-version": _ANTHROPIC_VERSION}},
         model_id=endpoint.model,
         max_tokens=request.max_tokens,
         params={"extra_body": _optional(endpoint, dialect)},

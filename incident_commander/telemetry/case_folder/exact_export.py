@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
-from typing import Literal, Self
+from typing import Any, Literal, Self
 
 import numpy as np
 from pydantic import ConfigDict, Field, TypeAdapter, ValidationError, model_validator
@@ -121,7 +121,8 @@ class ExportedAlert(_Stored):
         return cls(**fields | {"series": alert.series and StoredSeries.of(alert.series)})
 
     def signal(self) -> AlertSignal:
-        return AlertSignal(**dict(self, series=self.series and self.series.series()))
+        fields: dict[str, Any] = dict(self, series=self.series and self.series.series())
+        return AlertSignal(**fields)
 
 
 class ReadingFile(_Stored):

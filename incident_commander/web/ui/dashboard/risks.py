@@ -18,6 +18,7 @@ from ..components.operator import (
     render_submit_button,
 )
 from ..components.panels import (
+    HtmlAttribute,
     render_empty_state,
     render_event_button,
     render_expandable,
@@ -111,7 +112,7 @@ def _source(row: ScanSourceRow) -> rx.Component:
 
 
 def _button(
-    label: str, style: str = "quiet-button", handler: EventCallback[Form] | None = None, **fields: object
+    label: str, style: str = "quiet-button", handler: EventCallback[Form] | None = None, **fields: HtmlAttribute
 ) -> rx.Component:
     """Render a button that calls the handler, or else opens the dialog that is named by `do`.
 

@@ -149,4 +149,4 @@ def _field(row: AssumptionRow) -> rx.Component:
 
 
 def _assume(name: str) -> EventSpec:
-    return lambda written: DemoState.assume(name, written)  # type: ignore[misc, return-value]
+    return lambda written: DemoState.assume(name, written)  # type: ignore[return-value]

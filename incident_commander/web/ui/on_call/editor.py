@@ -1,7 +1,5 @@
 """The on-call editor: the dialog with the form that the server describes, the preview, and the first setup."""
 
-from typing import cast
-
 import reflex as rx
 from reflex.event import no_args_event_spec
 
@@ -174,8 +172,9 @@ def _field(field: FormField, is_first: bool) -> rx.Component:
     }
     options = rx.foreach(field.options, lambda each: rx.el.option(each.label, value=each.value))
     is_zone = field.kind == "zone"
+    kind: HtmlAttribute = rx.cond(is_zone, "text", field.kind)
     line = rx.el.input(
-        type=rx.cond(is_zone, "text", cast(str, field.kind)),
+        type=kind,
         default_value=rx.cond(is_zone, _BROWSER_ZONE, field.value),
         placeholder=field.example,
         required=field.required,

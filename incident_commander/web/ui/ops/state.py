@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import cast
 
 import reflex as rx
-from reflex.event import EventCallback
+from reflex.event import EventCallback, EventSpec
 
 from incident_commander.core.demo import ApproverKind
 from incident_commander.core.texts.reader_zone import get_reader_zone
@@ -68,7 +68,7 @@ class OpsState(rx.State):
     """The reason why the incident response is not running. It is empty while the response is running."""
 
     @rx.event()
-    async def enter(self) -> EventCallback[()] | None:
+    async def enter(self) -> EventSpec | EventCallback[()] | None:
         """Subscribe to page updates. This handler runs on page load, after a reconnect and when the URL changes."""
         url = self.router.url
         if moved := find_moved_address(url):
@@ -101,13 +101,13 @@ class OpsState(rx.State):
         return None
 
     @rx.event()
-    def search(self, form: dict[str, str]) -> EventCallback[()] | None:
+    def search(self, form: dict[str, str]) -> EventSpec | None:
         """Navigate to the filtered incident list or to the results for a period, as specified in the form."""
         address = PageAddress.of(self.router.url.path, {str(name): str(value or "") for name, value in form.items()})
         return rx.redirect(address.href) if address.page in ("list", "practice", "insights") else None
 
     @rx.event(background=True)
-    async def run_demo(self, scenario: str) -> EventCallback[()] | None:
+    async def run_demo(self, scenario: str) -> EventSpec | None:
         """Show the demo on /ops, starting it first if it is not already running. An empty scenario means any."""
         async with self:
             self.demo_starting, self.demo_problem = True, ""
@@ -130,7 +130,7 @@ class OpsState(rx.State):
         return None if problem else rx.redirect(PATH) if elsewhere else rx.call_script(_SHOW_DEMO)
 
     @rx.event(background=True)
-    async def start_scenario(self, form: dict[str, str]) -> EventCallback[()] | None:
+    async def start_scenario(self, form: dict[str, str]) -> EventSpec | None:
         """Start a demo run, and navigate to its incident as soon as the incident is opened."""
         scenario = str(form.get("scenario", "")) or None
         approver: ApproverKind = "person" if form.get("approver") else "modelled"

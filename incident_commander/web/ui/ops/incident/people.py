@@ -54,7 +54,7 @@ def render_command_button(
     do: rx.Var[str] | str,
     style: rx.Var[str] | str = "quiet-button",
     /,
-    **fields: object,
+    **fields: HtmlAttribute,
 ) -> rx.Component:
     """Render a button that runs a command without opening a dialog.
 
