@@ -9,6 +9,8 @@ from pathlib import Path
 from subprocess import CompletedProcess
 from tempfile import TemporaryDirectory
 
+from granian.server.mp import WorkerProcess
+
 from incident_commander.incidents import workers
 
 from .running import REPOSITORY, ProcessGroup, free_port, wait_until
@@ -49,7 +51,8 @@ class _Forked:
 
     def __init__(self, command, env, cwd, stdout, stderr):
         forkserver.ensure_running()
-        arguments = command, dict(env), cwd, forkserver._forkserver._forkserver_address, stdout, stderr
+        server = forkserver._forkserver._forkserver_address, forkserver._forkserver._forkserver_authkey
+        arguments = command, dict(env), cwd, server, stdout, stderr
         self.process = multiprocessing.get_context("forkserver").Process(target=_main, args=arguments)
         self.process.start()
         self.pid = self.process.pid
@@ -61,9 +64,8 @@ class _Forked:
 
 def _main(command, env, cwd, fork_server, *streams):
     os.setsid()
-    _fork_workers_from(fork_server)
-    # Granian forks its worker only if that is the default method, as it is in a process that a user starts.
-    multiprocessing.set_start_method("fork", force=True)
+    _fork_workers_from(*fork_server)
+    WorkerProcess._spawn_method = "fork"  # Granian would start a new interpreter, which imports everything again.
     for number, stream in enumerate(streams, 1):
         os.dup2(os.open(stream, os.O_WRONLY | os.O_CREAT | os.O_APPEND), number)
     os.environ.clear()
@@ -73,8 +75,9 @@ def _main(command, env, cwd, fork_server, *streams):
     runpy.run_module(command[0], run_name="__main__")
 
 
-def _fork_workers_from(address):
+def _fork_workers_from(address, key):
     """Let this process use the fork server that forked it, which `multiprocessing` would start a second time."""
     forkserver._forkserver._forkserver_address = address
+    forkserver._forkserver._forkserver_authkey = key
     forkserver._forkserver.ensure_running = lambda: None
     workers.START_METHOD = "forkserver"

@@ -1,7 +1,7 @@
 """Runs the server of `up`. It is like `reflex run --env prod`, but works in any folder and builds only once.
 
-Granian's parent process only waits for its workers, and analysis processes import this module again. It therefore
-imports almost nothing until a worker starts.
+Granian's parent process only waits for its workers, which import this module again, as do analysis processes.
+It therefore imports almost nothing until a worker starts.
 """
 
 import contextlib
@@ -88,6 +88,7 @@ def serve(host: str, port: int, *, announces: bool = False, checks: bool = False
 
 def _start_worker(worker_end: Connection, parent_end: Connection, check: Callable[[], None] | None) -> ASGIApp:
     """Return a worker's application. The first arguments are the ends of a pipe between the parent and all workers."""
+    gc.set_threshold(3_000_000)  # no collection during the imports; the app sets its own when it has started
     _handle_worker_signals()
     parent_end.close()
     is_loaded = threading.Event()
@@ -154,7 +155,6 @@ def import_without_unused_extras() -> None:
 def _load_application(build_into: Path | None) -> ASGIApp:
     from incident_commander.web.ui.hosting.pending import PendingPages
 
-    # The build starts in the worker, because a process that is forked during a build would keep its lock.
     pending = PendingPages(build_into) if build_into else None
 
     from reflex.config import get_config
@@ -193,7 +193,6 @@ def _announce(is_loaded: threading.Event) -> None:
 
 
 if __name__ == "__main__":
-    gc.set_threshold(3_000_000)  # no collection during the imports; the app sets its own when it has started
     try:
         signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])  # `up` has blocked it
         with keep_owner(Path(os.environ.get("IC_DATA_DIR", ".data"))):

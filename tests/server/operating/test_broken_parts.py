@@ -103,7 +103,7 @@ async def test_paging_works_with_a_damaged_workflow_file_and_investigations_foll
 
 def damage_table(file, table):
     """Overwrite the first page of a table and of its indexes, which leaves a file that SQLite still opens."""
-    with contextlib.closing(sqlite3.connect(file, 60, isolation_level=None)) as connection:
+    with contextlib.closing(sqlite3.connect(file, timeout=60, isolation_level=None)) as connection:
         (size,) = connection.execute("PRAGMA page_size").fetchone()
         roots = connection.execute("SELECT rootpage FROM sqlite_master WHERE tbl_name = ?", (table,)).fetchall()
         with file.open("r+b", buffering=0) as raw:

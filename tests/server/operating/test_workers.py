@@ -51,7 +51,7 @@ async def test_a_locked_database_makes_senders_try_again(tmp_path: Path, monkeyp
         commander(sqlite_home(tmp_path)) as serving,
         httpx.AsyncClient(transport=httpx.ASGITransport(serving.api), base_url="http://localhost") as client,
     ):
-        with contextlib.closing(sqlite3.connect(tmp_path / "app.db", 60, check_same_thread=False)) as other:
+        with contextlib.closing(sqlite3.connect(tmp_path / "app.db", timeout=60, check_same_thread=False)) as other:
             await asyncio.to_thread(other.execute, "BEGIN IMMEDIATE")
             assert (await client.post("/api/v2/alerts", json=[{"labels": {"alertname": "A"}}])).status_code == 503
             assert (await client.get("/health/ready")).status_code == 503

@@ -54,7 +54,7 @@ def test_only_links_to_the_web_and_to_mail_can_be_clicked() -> None:
     pdf = convert_markdown_to_pdf(
         "[a](https://example.com/a) [b](file:///tmp/b) [c](javascript:c) [d](../d) ![e](e.png)"
     )
-    assert re.findall(rb"/URI \((.*?)\)", pdf) == [b"https://example.com/a"]
+    assert re.findall(rb"/URI ?\((.*?)\)", pdf) == [b"https://example.com/a"]
 
 
 @pytest.mark.usefixtures("external_programs")

@@ -19,7 +19,7 @@
   time-axis(chart.time_ticks, height)
   for stretch in chart.curves.first().path.split("M").slice(1) {
     let points = stretch.split("L").map(point => point.split(" ").map(float))
-    place(path(
+    place(polyline(
       stroke: (paint: accent, thickness: 1.3pt, join: "round"),
       ..points.map(((x, y)) => (x / 10 * 1%, y / 400 * height)),
     ))

@@ -56,7 +56,7 @@
   place(dy: -3pt, box(width: width * at, height: height + 6pt, clip: true, for each in data.chart.curves {
     let points = each.points.map(((x, y)) => (x * width, y * height + 3pt))
     let dash = if each.tone == "nobody" { "dotted" } else { "solid" }
-    place(path(stroke: (paint: tones.at(each.tone), thickness: 3pt, join: "round", dash: dash), ..points))
+    place(polyline(stroke: (paint: tones.at(each.tone), thickness: 3pt, join: "round", dash: dash), ..points))
   }))
   if at < 1 { place(dx: width * at, line(angle: 90deg, length: height, stroke: 0.7pt + soft)) }
 })
