@@ -31,7 +31,9 @@ def risks(server):
     found = [
         filling_disk(name, 35 + 20 * place) for place, name in enumerate(("orders-db", "search", "cart", "billing"))
     ]
-    with contextlib.closing(sqlite3.connect(server.data / "incident-commander.db", timeout=20, isolation_level=None)) as data:
+    with contextlib.closing(
+        sqlite3.connect(server.data / "incident-commander.db", timeout=20, isolation_level=None)
+    ) as data:
         rows = [(f"risk/open/{each.id}", each.model_dump_json()) for each in found]
         scan = ScanProgress(tried_at=found[0].at, scanned_at=found[0].at)
         rows.append((f"risk/progress/{found[0].source}", scan.model_dump_json()))

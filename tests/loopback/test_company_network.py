@@ -9,7 +9,7 @@ import threading
 from contextlib import ExitStack
 from types import SimpleNamespace
 
-import httpx
+import httpx2
 import pytest
 
 from incident_commander.core.access.oidc import OidcProvider
@@ -40,7 +40,7 @@ PAGE = Message("Down", "It is down.", "critical")
 
 
 @pytest.fixture
-def network(tmp_path, write_env_file, monkeypatch):
+def network(request, tmp_path, write_env_file, monkeypatch):
     callers = []
 
     class Server(QuietHandler):
@@ -62,7 +62,7 @@ def network(tmp_path, write_env_file, monkeypatch):
     )
     command = [require_program("tinyproxy", "tinyproxy-bin"), "-d", "-c", "proxy.conf"]
     with ExitStack() as stack:
-        tls = create_authority(authority)
+        tls = create_authority(authority, **getattr(request, "param", {}))
         url, plain_url = stack.enter_context(http_server(Server, tls)), stack.enter_context(http_server(Server))
         stack.callback(stack.enter_context(subprocess.Popen(command)).kill)
         wait_until(lambda: is_listening(port), 60, "the proxy")
@@ -103,7 +103,7 @@ async def ask_model(url):
     async with create_endpoint_client(endpoint) as http:
         try:
             await http.post(url)
-        except httpx.TransportError as error:
+        except httpx2.TransportError as error:
             raise build_connection_failure(error, endpoint) from error
 
 
@@ -130,6 +130,14 @@ async def run_child_program(url):
 
 
 EXPLAINING_CLIENTS = (send_page, send_request, ask_model, begin_sign_in, call_aws)
+
+
+@pytest.mark.parametrize("network", [{"states_key_usage": False}], indirect=True, ids=["no key usage"])
+@pytest.mark.parametrize("client", EXPLAINING_CLIENTS)
+async def test_an_authority_as_openssl_makes_it_by_default_is_trusted(network, write_env_file, client):
+    write_env_file(SSL_CERT_FILE=network.authority)
+    await client(network.url)
+    assert network.callers
 
 
 async def test_every_client_uses_the_proxy_and_the_authority_in_the_env_file(network, write_env_file):

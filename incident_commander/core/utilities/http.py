@@ -1,12 +1,14 @@
 """Sends HTTP requests to other systems, with limits on time and size, and with one error for all failures."""
 
 import asyncio
+import ssl
 from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
 from typing import Any
 
 import httpx
 import requests
+from requests.adapters import HTTPAdapter
 
 from .network import explain_connection_failure, find_proxy, find_trusted_bundle, load_trusted_certificates, walk_causes
 
@@ -118,8 +120,21 @@ class RoutingTransport(httpx.AsyncBaseTransport):
             await transport.aclose()
 
 
+class _PrivateAuthorityAdapter(HTTPAdapter):
+    """Verifies the chain and the host name, but does not require the extensions that many private authorities lack."""
+
+    def cert_verify(self, conn: Any, url: str, verify: bool | str, cert: object) -> None:  # noqa: ANN401 - a pool
+        super().cert_verify(conn, url, verify, cert)
+        if verify:  # urllib3 loads the authorities into the context.
+            conn.conn_kw["ssl_context"] = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+
+
 class RoutingSession(requests.Session):
     """The same for `requests`. If `verify` is set to a file, the session trusts only the authorities in that file."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.mount("https://", _PrivateAuthorityAdapter())
 
     def send(self, request: requests.PreparedRequest, **options: Any) -> requests.Response:  # noqa: ANN401
         proxy = find_proxy(str(request.url))

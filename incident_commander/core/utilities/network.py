@@ -60,12 +60,12 @@ def load_trusted_certificates(library: ModuleType | None = None) -> ssl.SSLConte
         context = library.create_ssl_context(trust_env=False)
         context.load_verify_locations(find_trusted_bundle())
         return context
-    return _load_bundle(cafile=find_trusted_bundle())
+    return _load_bundle(find_trusted_bundle())
 
 
 def create_trusting_context() -> ssl.SSLContext:
     """Return such a context for a caller that changes it. This replaces `ssl.create_default_context`."""
-    return ssl.create_default_context(cafile=find_trusted_bundle())
+    return _create_context(find_trusted_bundle())
 
 
 def build_network_variables(overrides: Mapping[str, str] | None = None) -> dict[str, str]:
@@ -267,4 +267,14 @@ def _store_bundle(certificates: frozenset[str]) -> str:
     return path
 
 
-_load_bundle = lru_cache(maxsize=1)(ssl.create_default_context)
+def _create_context(bundle: str) -> ssl.SSLContext:
+    """Return a context that verifies the chain and the host name.
+
+    Python's default also insists on extensions that many private authorities lack, such as the key usage.
+    """
+    context = ssl.create_default_context(cafile=bundle)
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
+
+
+_load_bundle = lru_cache(maxsize=1)(_create_context)

@@ -1,5 +1,6 @@
 """Sends single requests with the official Kubernetes client, without retries."""
 
+import ssl
 from collections.abc import Mapping
 from urllib.parse import unquote, urlsplit
 
@@ -37,8 +38,9 @@ class KubernetesTransport:
         self.connection = configuration
         self._client = ApiClient(configuration)
         self._client.user_agent = "incident-commander"
-        if configuration.tls_context is not None:
-            self._client.rest_client.pool_manager.connection_pool_kw["ssl_context"] = configuration.tls_context
+        if configuration.verify_ssl:  # urllib3's own context would refuse the authorities of older clusters.
+            context = configuration.tls_context or ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            self._client.rest_client.pool_manager.connection_pool_kw["ssl_context"] = context
 
     def send(self, path: str, query: Mapping[str, str], patch: JsonValue, seconds: float) -> tuple[int, bytes]:
         """Send a blocking GET request, or a PATCH request if `patch` is given, and return the status and body.
