@@ -115,7 +115,9 @@ def create_row_list_var[T](rows: tuple[T, ...]) -> tuple[T, ...]:
     var = cast(rx.Var[tuple[T, ...]], rows)
     state, _, name = str(var).removesuffix(FIELD_MARKER).rpartition(".")
     joined = f'{var!s}.map((slot) => {state}["{name}." + slot + "{FIELD_MARKER}"])'
-    return cast(tuple[T, ...], rx.Var(joined, var._var_type, var._get_all_var_data()).guess_type())
+    # A component is rendered again only for the vars that it names, so it must subscribe to the whole state.
+    whole_state = VarData.from_state(cast(VarData, var._get_all_var_data()).state)
+    return cast(tuple[T, ...], rx.Var(joined, var._var_type, whole_state).guess_type())
 
 
 def get_var_dependencies(var: rx.Var[object]) -> VarData | None:

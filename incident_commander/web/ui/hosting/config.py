@@ -43,6 +43,8 @@ def reflex_config() -> rx.Config:
     """Return Reflex's configuration. For a `reflex` command that builds pages, also add Node.js to the PATH."""
     os.environ.setdefault("REFLEX_CHECK_LATEST_VERSION", "false")
     os.environ.setdefault("GRANIAN_WORKERS", "1")  # with Redis, Reflex would start two for each core
+    # `EventGate` authenticates each event. Reflex's own sessions would need another key that all servers share.
+    os.environ.setdefault("REFLEX_SESSION_TOKEN_MODE", "off")
     settings = _settings()
     command = click.get_current_context(silent=True)
     options = command.params if command else {}

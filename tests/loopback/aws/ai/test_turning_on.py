@@ -233,9 +233,9 @@ async def test_the_resources_and_the_model_that_an_admin_chose_are_kept(account:
 
 
 async def test_refused_credentials_are_reported_once(account: NewAccount) -> None:
-    account.front.trouble("sts:GetCallerIdentity", "expire")
+    account.front.trouble("sts:GetCallerIdentity", "expire", times=100)  # botocore tries again
     result = await AwsAiSetup(Settings(ai_region=REGION), None).apply("Ada", AsyncMock())
-    assert (states(result), account.front.calls) == ({"credentials": "failed"}, ["sts:GetCallerIdentity"])
+    assert (states(result), set(account.front.calls)) == ({"credentials": "failed"}, {"sts:GetCallerIdentity"})
 
 
 def test_the_command_resumes_after_kill_9_and_saves_what_doctor_then_uses(account: NewAccount, tmp_path: Path) -> None:

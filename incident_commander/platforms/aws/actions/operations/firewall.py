@@ -24,7 +24,7 @@ from ..operation import (
 KEPT = (
     "DefaultAction", "VisibilityConfig", "Description", "CustomResponseBodies", "CaptchaConfig", "ChallengeConfig",
     "TokenDomains", "AssociationConfig", "DataProtectionConfig", "OnSourceDDoSProtectionConfig", "ApplicationConfig",
-    "MonetizationConfig",
+    "MonetizationConfig", "AnalyticsConfig",
 )  # fmt: skip
 """The fields of a web ACL that an update must include, because WAF otherwise removes them."""
 
