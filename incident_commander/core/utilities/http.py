@@ -34,6 +34,10 @@ class HttpFailed(Exception):
         self.may_have_arrived = not (is_refused or isinstance(error, _NOT_SENT))
 
 
+class _Explanation(str):
+    """A note that this module has added to an error. Python and libraries add notes too."""
+
+
 class AnswerTooLarge(Exception):
     """The body of a response is longer than its limit."""
 
@@ -92,7 +96,7 @@ async def read_limited_body(response: httpx.Response, max_bytes: int, *, truncat
 def describe_http_failure(error: BaseException, default: str = "") -> str:
     """Explain a failure that involves a proxy or a certificate. For any other, return `default` or the error's type."""
     notes = (note for cause in walk_causes(error) for note in getattr(cause, "__notes__", ()))
-    return next(notes, default or type(error).__name__)
+    return next((note for note in notes if isinstance(note, _Explanation)), default or type(error).__name__)
 
 
 class RoutingTransport(httpx.AsyncBaseTransport):
@@ -157,7 +161,7 @@ def _explain_failures(proxy: str | None) -> Iterator[None]:
         yield
     except BaseException as error:
         if not hasattr(error, "__notes__") and (explanation := explain_connection_failure(error, proxy)):
-            error.add_note(explanation)
+            error.add_note(_Explanation(explanation))
         raise
 
 

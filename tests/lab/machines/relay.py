@@ -18,6 +18,7 @@ from .machine import stored_machines
 CLIENT = Path("/usr/local/libexec/lab-relay")
 MAX_REQUEST_BYTES = 200_000
 _NOT_PERMITTED = 126
+_POLL_SECONDS = 0.02
 
 
 def start_relay() -> None:
@@ -66,7 +67,8 @@ class _Request(socketserver.BaseRequestHandler):
         with subprocess.Popen(
             words, env=environment, stdin=stdin, stdout=stdout, stderr=stderr, start_new_session=True
         ) as process:
-            if self.request in select.select([self.request, os.pidfd_open(process.pid)], [], [])[0]:
-                os.killpg(process.pid, signal.SIGKILL)
-                return None
+            while process.poll() is None:  # Some builds of Python lack `os.pidfd_open`.
+                if select.select([self.request], [], [], _POLL_SECONDS)[0]:
+                    os.killpg(process.pid, signal.SIGKILL)
+                    return None
         return process.returncode if process.returncode >= 0 else 128 - process.returncode

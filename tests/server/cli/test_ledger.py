@@ -3,6 +3,7 @@
 import asyncio
 import sqlite3
 import subprocess
+from contextlib import closing
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -60,7 +61,7 @@ def test_an_untouched_ledger_is_valid(data_dir: Path) -> None:
 
 def test_one_changed_byte_is_found_and_the_event_named(data_dir: Path) -> None:
     file = data_dir / "incident-commander.db"
-    with sqlite3.connect(file) as connection:
+    with closing(sqlite3.connect(file)) as connection:
         connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")
     raw = file.read_bytes()
     assert raw.count(b'"number":3') == 1

@@ -156,6 +156,7 @@ class McpTransport:
             transport=RoutingTransport(httpx2),  # type: ignore[arg-type]  # Both libraries have the same interface.
             headers=headers,
             timeout=None,
+            max_redirects=0,  # The MCP client would follow those within the same origin.
             event_hooks={"response": [limit]},
         )
         with anyio.CancelScope() as closing:
