@@ -6,6 +6,22 @@ from collections.abc import Callable, Iterator
 from pydantic import JsonValue
 
 _SPACE = re.compile(r"[ \t\n\r]*")
+_MAX_DEPTH = 900
+
+
+def require_shallow_json(value: JsonValue) -> JsonValue:
+    """Return a parsed value, or raise RecursionError if it is nested too deeply.
+
+    Python's parser accepts tens of thousands of levels, which no recursive function could then process.
+    """
+    level = [value]
+    for _ in range(_MAX_DEPTH):
+        containers = (
+            each.values() if isinstance(each, dict) else each for each in level if isinstance(each, dict | list)
+        )
+        if not (level := [item for container in containers for item in container]):
+            return value
+    raise RecursionError(f"the JSON is nested more than {_MAX_DEPTH} levels deep")
 
 
 def map_json_texts(value: JsonValue, change: Callable[[str], JsonValue], *, in_keys: bool = False) -> JsonValue:

@@ -171,11 +171,12 @@ async def test_bad_bodies_are_refused_with_a_remedy(served):
     as_json = {"Content-Type": "application/json"}
     answers = [
         await post_raw(path, content="[" * 5000 + "]" * 5000, headers=as_json),
+        await post_raw(path, content='{"a":' * 5000 + "1" + "}" * 5000, headers=as_json),
         await post_raw(path, content="{}", headers=as_json | {"Content-Encoding": "gzip"}),
         await post_raw(path, content=b" " * (MAX_BODY_BYTES + 1), headers=as_json),
         await post_raw(path, json={"alerts": [{}] * (MAX_ALERTS + 1)}),
     ]
-    assert [answer.status_code for answer in answers] == [400, 415, 413, 413]
+    assert [answer.status_code for answer in answers] == [400, 400, 415, 413, 413]
     assert all(answer.json()["error"]["remedy"] for answer in answers)
 
 
