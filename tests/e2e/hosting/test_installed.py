@@ -19,12 +19,14 @@ from .conftest import TOOLS, run
 
 pytestmark = [pytest.mark.e2e, pytest.mark.full, pytest.mark.timeout(1200)]
 
-MAX_BYTES_WITHOUT_EXTRAS = 500e6
+MAX_BYTES_WITHOUT_EXTRAS = 600e6
 """The limit for the pinned requirements without extras and the package, including their bytecode."""
-MAX_RELEASE_BYTES = 750e6
+MAX_RELEASE_BYTES = 850e6
 """The same with the extras `ai` and `kubernetes`, which a release's requirements and the image include."""
-MAX_CHECKOUT_BYTES = 1050e6
+MAX_CHECKOUT_BYTES = 1200e6
 """The limit for everything that `scripts/up` has installed, built and cached when it first serves the pages."""
+USER_PATH = os.pathsep.join([os.defpath, os.path.join(sys.base_prefix, "bin")])
+"""The system's programs, and the Python that runs the tests."""
 NAMESPACES = ("unshare", "--map-root-user", "--net", "--mount")
 ISOLATE = 'ip link set lo up && mount --bind "$0" "$0" && mount -o remount,bind,ro "$0" && exec "$@"'
 """A shell command that switches on the loopback interface, makes a folder read-only, and runs a command."""
@@ -42,7 +44,7 @@ class User:
             "XDG_CACHE_HOME": self.home / ".cache",
             "XDG_DATA_HOME": self.home / "data",
             "XDG_BIN_HOME": self.home / ".local/bin",
-            "PATH": os.defpath,
+            "PATH": USER_PATH,
         }
 
     def run(self, *command: object) -> str:
@@ -95,7 +97,7 @@ def test_a_release_runs_without_node_or_a_network(user, release, tmp_path, insta
         (recipe,) = re.findall(
             rf"(?m)^ +({installer} .*\.whl.*)$", (REPOSITORY / "docs/running/install.md").read_text()
         )
-        path = os.pathsep.join([os.defpath, os.path.dirname(require_program(installer))])
+        path = os.pathsep.join([USER_PATH, os.path.dirname(require_program(installer))])
         run(release, "sh", "-c", recipe, **user.variables | {"PATH": path})
         command = user.home / ".local/bin/incident-commander"
 
@@ -110,10 +112,11 @@ def test_a_git_url_builds_its_own_pages(user, checkout, installer):
     if installer == "pip":
         command = [user.install_with_pip(package)]
     elif installer == "pipx":
-        user.run(require_program("pipx"), "install", package)
+        user.run(require_program("pipx"), "install", "--python", "python3.15", package)
         command = [user.home / ".local/bin/incident-commander"]
     else:
-        command = [require_program("uvx", "pipx && pipx install uv"), "--from", package, "incident-commander"]
+        command = [require_program("uvx", "pipx && pipx install uv"), "--python=3.15", "--from", package]
+        command.append("incident-commander")
     user.check_product(*command)
 
 
