@@ -9,8 +9,6 @@ from pathlib import Path
 from subprocess import CompletedProcess
 from tempfile import TemporaryDirectory
 
-from granian.server.mp import WorkerProcess
-
 from incident_commander.incidents import workers
 
 from .running import REPOSITORY, ProcessGroup, free_port, wait_until
@@ -65,7 +63,6 @@ class _Forked:
 def _main(command, env, cwd, fork_server, *streams):
     os.setsid()
     _fork_workers_from(*fork_server)
-    WorkerProcess._spawn_method = "fork"  # Granian would start a new interpreter, which imports everything again.
     for number, stream in enumerate(streams, 1):
         os.dup2(os.open(stream, os.O_WRONLY | os.O_CREAT | os.O_APPEND), number)
     os.environ.clear()

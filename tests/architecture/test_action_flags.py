@@ -19,7 +19,7 @@ SET_BY_ONE_CLASS = {
 
 
 def list_flags(cls: type) -> set[str]:
-    return vars(cls)["__annotations__"].keys() - NOT_FLAGS
+    return cls.__annotations__.keys() - NOT_FLAGS
 
 
 def test_the_number_of_flags_can_only_fall() -> None:

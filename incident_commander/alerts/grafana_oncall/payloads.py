@@ -104,7 +104,7 @@ def parse_integration_notification(integration: Integration, envelope: SnsEnvelo
         body = require_shallow_json(json.loads(envelope.message))
     except ValueError, RecursionError:
         body = envelope.message
-    payload = body if isinstance(body, dict) else {"message": body}
+    payload: JsonObject = body if isinstance(body, dict) else {"message": body}
     with suppress(BadAlert):
         if (parsed := read_notification(envelope, received_at)).alerts:
             return _assign_alerts(integration, add_sent_payload(parsed, payload, integration.type))

@@ -127,7 +127,7 @@ class RoutingTransport(httpx.AsyncBaseTransport):
 class _PrivateAuthorityAdapter(HTTPAdapter):
     """Verifies the chain and the host name, but does not require the extensions that many private authorities lack."""
 
-    def cert_verify(self, conn: Any, url: str, verify: bool | str, cert: object) -> None:  # noqa: ANN401 - a pool
+    def cert_verify(self, conn: Any, url: str, verify: bool | str, cert: Any) -> None:  # noqa: ANN401
         super().cert_verify(conn, url, verify, cert)
         if verify:  # urllib3 loads the authorities into the context.
             conn.conn_kw["ssl_context"] = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

@@ -1,7 +1,7 @@
 """Runs the server of `up`. It is like `reflex run --env prod`, but works in any folder and builds only once.
 
-Granian's parent process only waits for its workers, which import this module again, as do analysis processes.
-It therefore imports almost nothing until a worker starts.
+Granian's parent process only waits for its workers, and analysis processes import this module again. It therefore
+imports almost nothing until a worker starts.
 """
 
 import contextlib
@@ -50,6 +50,11 @@ def serve(host: str, port: int, *, announces: bool = False, checks: bool = False
     from granian.http import HTTP1Settings
     from granian.log import LogLevels
     from granian.server import Server
+    from granian.server.mp import WorkerProcess
+
+    if sys.platform == "linux":
+        # Spawning would start a resource tracker, which outlives this process. systemd would then have to kill it.
+        WorkerProcess._spawn_method = "fork"
 
     os.environ.update(
         REFLEX_BACKEND_HOST=host,
@@ -155,6 +160,7 @@ def import_without_unused_extras() -> None:
 def _load_application(build_into: Path | None) -> ASGIApp:
     from incident_commander.web.ui.hosting.pending import PendingPages
 
+    # The build starts in the worker, because a process that is forked during a build would keep its lock.
     pending = PendingPages(build_into) if build_into else None
 
     from reflex.config import get_config
