@@ -18,4 +18,5 @@ def render_icon(name: str) -> rx.Component:
 
     Screen readers skip the icon, so the icon must have a text label next to it.
     """
-    return rx.icon(name, class_name="icon", aria_hidden="true")  # type: ignore[operator]  # its stub names a module
+    # Depending on its cache, mypy takes `rx.icon` for the module of that name.
+    return rx.icon(name, class_name="icon", aria_hidden="true")  # type: ignore[operator, unused-ignore]
