@@ -11,10 +11,10 @@ from tests.e2e.operators import press, sign_in
 from tests.web.api.served import webhook
 
 BY_NAME = """([name, form]) => new Promise((resolve) => {
-  const socket = new WebSocket(`ws://${location.host}/_event/?EIO=4&transport=websocket&token=${crypto.randomUUID()}`);
+  const socket = new WebSocket(`ws://${location.host}/_event/?EIO=4&transport=websocket`);
   const event = { name, payload: { form }, router_data: { pathname: "/ops", query: {}, asPath: "/ops" } };
   socket.onmessage = ({ data }) => {
-    if (data.startsWith("0")) socket.send("40/_event,");
+    if (data.startsWith("0")) socket.send(`40/_event,{"token":"${crypto.randomUUID()}"}`);
     if (data.startsWith("40")) socket.send(`42/_event,${JSON.stringify(["event", event])}`);
     if (data.startsWith("42")) resolve(data), socket.close();
   };
