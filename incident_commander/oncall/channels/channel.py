@@ -294,7 +294,7 @@ def _made(url: str, parameters: str = "") -> Apprise:
     made = Apprise(asset=AppriseAsset(service_timeout=0, async_mode=False))
     if made.add(f"{url}{'&' if '?' in url else '?'}{parameters}" if parameters else url):
         plugin = made[0]
-        # In spite of its name this is the pause between two messages, by default 5.5 s.
+        # In spite of its name this is the pause between two messages, by default 5.5 s. Instrumenting resets it.
         pause = min(plugin.request_rate_per_sec, _MAX_PAUSE_SECONDS)
         instrument_apprise_plugin(plugin)
         plugin.request_rate_per_sec = pause
