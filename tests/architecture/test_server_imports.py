@@ -40,6 +40,7 @@ print(*sys.modules)
 NOT_IN_THE_PARENT = {"pydantic", "sqlalchemy", "starlette", "reflex", "numpy"}
 ONLY_WHEN_USED = {
     *("aiohttp", "authlib", "boto3", "botocore", "genai_prices", "mcp", "opentelemetry.sdk", "typst", "uvicorn"),
+    *("icalendar", "jinja2", "incident_commander.platforms.hosts.probe.cli"),
     *("incident_commander.platforms.aws.telemetry", "incident_commander.platforms.kubernetes.client"),
 }
 

@@ -4,6 +4,7 @@ import threading
 import time
 
 from dbos import DBOS
+from dbos._utils import INTERNAL_QUEUE_NAME
 
 from incident_commander.core.utilities.activity import SLOW_POLL_SECONDS, Activity
 
@@ -12,13 +13,13 @@ def limit_polling(dbos: DBOS, activity: Activity) -> None:
     """Slow down the polling of a launched engine's queues while the worker is idle."""
     # This thread only serves delayed workflows and workflows with a timeout, and we start neither.
     dbos._background_jobs_stop_event.set()
-    for stop in dbos.background_thread_stop_events:
-        _prolong_pauses(stop, activity)
+    for event in (*dbos.background_thread_stop_events, dbos._queue_wake_event(INTERNAL_QUEUE_NAME)):
+        _prolong_pauses(event, activity)
 
 
-def _prolong_pauses(stop: threading.Event, activity: Activity) -> None:
-    """Make a thread, which pauses by waiting for `stop`, repeat its pause while the worker is idle."""
-    pause = stop.wait
+def _prolong_pauses(event: threading.Event, activity: Activity) -> None:
+    """Make a thread, which pauses by waiting for `event`, repeat its pause while the worker is idle."""
+    pause = event.wait
 
     def wait(timeout: float | None = None) -> bool:
         ends_at = time.monotonic() + SLOW_POLL_SECONDS
@@ -27,4 +28,4 @@ def _prolong_pauses(stop: threading.Event, activity: Activity) -> None:
                 return False
         return True
 
-    stop.wait = wait  # type: ignore[method-assign]
+    event.wait = wait  # type: ignore[method-assign]

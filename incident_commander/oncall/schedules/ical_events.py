@@ -4,8 +4,8 @@ import re
 from collections.abc import Iterator, Sequence
 from datetime import date, datetime, timedelta
 
-import icalendar
-import recurring_ical_events
+lazy import icalendar
+lazy import recurring_ical_events
 
 from incident_commander.core.utilities.grouping import group_pairs
 

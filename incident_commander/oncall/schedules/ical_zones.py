@@ -6,9 +6,9 @@ from datetime import UTC, date, datetime, time, tzinfo
 from functools import cache
 from zoneinfo import available_timezones
 
-import icalendar
-from icalendar.timezone import tzp
-from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON
+lazy import icalendar
+lazy from icalendar.timezone import tzp
+lazy from icalendar.timezone.windows_to_olson import WINDOWS_TO_OLSON
 
 from .ical_text import CalendarComponent, CalendarProperty, CalendarText
 

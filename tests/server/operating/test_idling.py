@@ -7,6 +7,7 @@ from functools import partial
 from types import SimpleNamespace
 
 import pytest
+from dbos._sys_db import SystemDatabase
 
 from incident_commander.bench.chaos.servers import open_http_receiver
 from incident_commander.core.base import get_utc_now
@@ -141,6 +142,31 @@ async def test_a_leader_rests_with_an_escalated_incident_but_keeps_paging_and_ch
         ahead = serving.follow_up.due_at - get_utc_now() - timedelta(seconds=3)
         serving.database.now = lambda: get_utc_now() + ahead
         await until(is_checked_again)
+
+
+@pytest.mark.usefixtures("processes")
+async def test_the_workflow_engine_stops_polling_its_queue_while_the_worker_is_idle(home, monkeypatch):
+    polls = []
+    poll_queue = SystemDatabase.poll_queue
+
+    def count_poll(*arguments, **options):
+        polls.append(None)
+        return poll_queue(*arguments, **options)
+
+    async def skips_two_polls():
+        before = len(polls)
+        await asyncio.sleep(2.5)  # The engine polls once a second.
+        return len(polls) == before
+
+    async def polls_when_awake(before):
+        serving.database.activity.wake()
+        return len(polls) > before
+
+    monkeypatch.setattr(SystemDatabase, "poll_queue", count_poll)
+    async with commander(home) as serving:
+        await until(partial(polls_when_awake, 0))
+        await until(skips_two_polls)
+        await until(partial(polls_when_awake, len(polls)))
 
 
 async def test_a_worker_wakes_up_while_its_watch_waits_for_a_connection(tmp_path, patch, monkeypatch):

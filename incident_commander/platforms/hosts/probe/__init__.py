@@ -4,6 +4,9 @@ It runs as root on Python 3.9, and uses only the standard library. Because the m
 file, each top-level name must be unique, and they import each other only with `from .module import name`.
 """
 
+# The server needs only a few of the probe's modules. This is the form of `lazy import` that Python 3.9 can read.
+__lazy_modules__ = [__name__, f"{__name__}.cli"]
+
 from . import actions
 from .cli import main
 from .limits import COMMAND_ENVIRONMENT, POLICY_FILE, STATE_FOLDER

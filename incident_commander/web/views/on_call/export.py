@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 from itertools import groupby, pairwise
 
-import icalendar
+lazy import icalendar
 
 from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.schedules.shifts import BEHIND

@@ -8,14 +8,14 @@ from incident_commander.oncall.importing.model import ImportedTeam, ImportFindin
 from ..pagination import ImportStage
 from ..recent_alerts import READING_ALERTS, read_alert_history
 from ..source import COMPARED_PERIOD, ImportProgress, ImportSource, ReportProgress
-from .escalations import convert_opsgenie_escalations
-from .fetching import OpsgenieFetcher
-from .heartbeats import convert_opsgenie_heartbeats
-from .people import convert_opsgenie_users
-from .recent_alerts import read_opsgenie_alerts
-from .rules import convert_opsgenie_rules
-from .schedules import convert_opsgenie_schedules
-from .unconverted import list_opsgenie_omissions
+lazy from .escalations import convert_opsgenie_escalations
+lazy from .fetching import OpsgenieFetcher
+lazy from .heartbeats import convert_opsgenie_heartbeats
+lazy from .people import convert_opsgenie_users
+lazy from .recent_alerts import read_opsgenie_alerts
+lazy from .rules import convert_opsgenie_rules
+lazy from .schedules import convert_opsgenie_schedules
+lazy from .unconverted import list_opsgenie_omissions
 
 
 async def _read(client: Client, now: datetime, report: ReportProgress) -> Organisation:

@@ -9,13 +9,13 @@ from incident_commander.oncall.importing.model import ImportFinding, Organisatio
 from ..pagination import ImportStage
 from ..recent_alerts import READING_ALERTS, read_alert_history
 from ..source import COMPARED_PERIOD, ImportProgress, ImportSource, ReportProgress
-from .escalations import convert_escalation_policies
-from .fetching import PagerDutyFetcher
-from .people import convert_pagerduty_teams, convert_pagerduty_users
-from .recent_alerts import read_pagerduty_alerts
-from .rules import convert_pagerduty_rules
-from .schedules import convert_pagerduty_schedules
-from .unconverted import list_pagerduty_omissions
+lazy from .escalations import convert_escalation_policies
+lazy from .fetching import PagerDutyFetcher
+lazy from .people import convert_pagerduty_teams, convert_pagerduty_users
+lazy from .recent_alerts import read_pagerduty_alerts
+lazy from .rules import convert_pagerduty_rules
+lazy from .schedules import convert_pagerduty_schedules
+lazy from .unconverted import list_pagerduty_omissions
 
 
 async def _read(client: Client, now: datetime, report: ReportProgress) -> Organisation:

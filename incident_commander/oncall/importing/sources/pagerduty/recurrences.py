@@ -15,8 +15,8 @@ from itertools import pairwise
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
-import icalendar
-import recurring_ical_events
+lazy import icalendar
+lazy import recurring_ical_events
 
 from incident_commander.oncall.importing.model import ImportedRotation
 from incident_commander.oncall.schedules.ical_events import INVALID_VALUE_ERRORS, find_recurrence_problem

@@ -6,7 +6,7 @@ https://jinja.palletsprojects.com/en/stable/extensions/#ast
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
-from jinja2 import Environment, TemplateSyntaxError, nodes
+lazy from jinja2 import Environment, TemplateSyntaxError, nodes
 
 _COMPARISONS = {"eq": "==", "ne": "!=", "lt": "<", "lteq": "<=", "gt": ">", "gteq": ">=", "in": "in"}
 
