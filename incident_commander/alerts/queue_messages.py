@@ -2,7 +2,6 @@
 delivery.
 """
 
-import json
 import re
 from collections.abc import Collection
 from dataclasses import dataclass
@@ -13,7 +12,7 @@ from pydantic import JsonValue
 
 from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.aws.permission import Where
-from incident_commander.core.utilities.json_texts import require_shallow_json
+from incident_commander.core.utilities.json_texts import parse_shallow_json
 
 from .parsing.bad_alert import BadAlert, Parsed
 from .parsing.other_formats import build_wrong_endpoint_error
@@ -104,7 +103,7 @@ def parse_queued(
         BadAlert: The message has an unknown format, or nothing in it is valid.
     """
     try:
-        document: JsonValue = require_shallow_json(json.loads(body))
+        document: JsonValue = parse_shallow_json(body)
     except (ValueError, RecursionError) as error:
         raise BadAlert("body", body, "this is not JSON", f"send {_EXPECTED}") from error
     if isinstance(document, dict) and "detail-type" in document:

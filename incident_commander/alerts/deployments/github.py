@@ -1,13 +1,12 @@
 """Parses GitHub's `deployment` and `deployment_status` webhooks."""
 
-import json
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 
 from pydantic import JsonValue
 
 from incident_commander.core.change import Progress
-from incident_commander.core.utilities.json_texts import require_shallow_json
+from incident_commander.core.utilities.json_texts import parse_shallow_json
 
 from ..naming.stages import PREVIEW, PRODUCTION, infer_environment_stage
 from ..parsing.bad_alert import format_rejected_value
@@ -88,7 +87,7 @@ def _payload(deployment: JsonValue) -> JsonValue:
     payload = get_json_value(deployment, "payload")
     if isinstance(payload, str):
         try:
-            payload = require_shallow_json(json.loads(payload))
+            payload = parse_shallow_json(payload)
         except ValueError, RecursionError:
             return None
     return payload

@@ -24,7 +24,7 @@ from incident_commander.core.alert import (
     Alert,
 )
 from incident_commander.core.base import JsonObject
-from incident_commander.core.utilities.json_texts import require_shallow_json
+from incident_commander.core.utilities.json_texts import parse_shallow_json
 
 from ..naming.identity import identify_from_labels
 from ..parsing.bad_alert import BadAlert, Parsed, ResolvedGroup, TooManyAlerts
@@ -101,7 +101,7 @@ def parse_integration_payload(integration: Integration, body: JsonValue, receive
 def parse_integration_notification(integration: Integration, envelope: SnsEnvelope, received_at: datetime) -> Parsed:
     """Return the alerts in a verified notification from Amazon SNS. Any message is an alert, even plain text."""
     try:
-        body = require_shallow_json(json.loads(envelope.message))
+        body = parse_shallow_json(envelope.message)
     except ValueError, RecursionError:
         body = envelope.message
     payload: JsonObject = body if isinstance(body, dict) else {"message": body}

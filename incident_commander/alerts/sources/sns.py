@@ -5,7 +5,6 @@ Each request is a signed envelope that contains a message or a subscription conf
 https://docs.aws.amazon.com/sns/latest/dg/sns-message-and-json-formats.html
 """
 
-import json
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
@@ -16,7 +15,7 @@ from typing import Literal
 from pydantic import JsonValue
 
 from incident_commander.core.aws.arn import Arn, parse_arn
-from incident_commander.core.utilities.json_texts import require_shallow_json
+from incident_commander.core.utilities.json_texts import parse_shallow_json
 
 from ..parsing.bad_alert import BadAlert, Parsed
 from ..parsing.fields import read_object, read_text, read_time
@@ -153,7 +152,7 @@ def _parse_inner_message(
     message: str, field: str, topic_arn: str, published_at: datetime, received_at: datetime
 ) -> Parsed:
     try:
-        document: JsonValue = require_shallow_json(json.loads(message))
+        document: JsonValue = parse_shallow_json(message)
     except (ValueError, RecursionError) as error:
         raise _not_an_alarm(field, message, "this is not JSON") from error
     if isinstance(document, dict) and "detail-type" in document:

@@ -2,7 +2,7 @@
 
 from typing import cast
 
-from sqlalchemy import ColumnElement, collate
+from sqlalchemy import ColumnElement, bindparam, collate
 from sqlmodel import col, select
 
 from ..base import IncidentId, JsonObject
@@ -12,6 +12,8 @@ from .tables import ValueRow
 from .upkeep.derived import NAME_PARTS
 
 _LAST_CHARACTER = "\U0010ffff"
+_DOCUMENT = select(col(ValueRow.document)).where(col(ValueRow.name) == bindparam("name"))
+"""Built once, because a busy worker reads dozens of values a second."""
 
 
 class Values(Repository):
@@ -32,8 +34,7 @@ class Values(Repository):
 
     async def document(self, name: ReadableKey[object]) -> str | None:
         """Return the JSON text of a key's value for its `parse` method, or None if there is none."""
-        row = await self._session.get(ValueRow, _as_key(name).name)
-        return None if row is None else row.document
+        return await self._session.scalar(_DOCUMENT, {"name": _as_key(name).name})
 
     async def names(self, prefix: str, suffix: str = "") -> list[str]:
         """Return the names with this prefix and suffix."""

@@ -1,5 +1,6 @@
 """Reads and changes the texts inside a JSON value, and skips the white space between values."""
 
+import json
 import re
 from collections.abc import Callable, Iterator
 
@@ -9,15 +10,18 @@ _SPACE = re.compile(r"[ \t\n\r]*")
 _MAX_DEPTH = 900
 
 
-def require_shallow_json(value: JsonValue) -> JsonValue:
-    """Return a parsed value, or raise RecursionError if it is nested too deeply.
+def parse_shallow_json(text: str, parse: Callable[[str], JsonValue] = json.loads) -> JsonValue:
+    """Parse JSON, and raise RecursionError if it is nested too deeply.
 
     Python's parser accepts tens of thousands of levels, which no recursive function could then process.
     """
+    value = parse(text)
+    if text.count("[") + text.count("{") < _MAX_DEPTH:
+        return value
     level = [value]
     for _ in range(_MAX_DEPTH):
         containers = (
-            each.values() if isinstance(each, dict) else each for each in level if isinstance(each, dict | list)
+            item.values() if isinstance(item, dict) else item for item in level if isinstance(item, dict | list)
         )
         if not (level := [item for container in containers for item in container]):
             return value

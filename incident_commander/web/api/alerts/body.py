@@ -17,7 +17,7 @@ from starlette.requests import ClientDisconnect
 
 from incident_commander.alerts import MAX_BODY_BYTES, Overloaded
 from incident_commander.core.utilities.json_schema import inline_references
-from incident_commander.core.utilities.json_texts import require_shallow_json
+from incident_commander.core.utilities.json_texts import parse_shallow_json
 
 from ..problems import BodyTooLarge, Refused
 from .forms import parse_form
@@ -261,7 +261,7 @@ def _decode(raw: bytes | bytearray, request: Request) -> JsonValue:
         raw = unquote_to_bytes(bytes(raw[len(_FORM_FIELD) :]).partition(b"&")[0].replace(b"+", b" "))
     text = _text(raw, request)
     try:
-        return require_shallow_json(json.loads(text) if len(raw) < LARGE_BYTES else _load_large(text))
+        return parse_shallow_json(text, json.loads if len(raw) < LARGE_BYTES else _load_large)
     except json.JSONDecodeError as error:
         where = f"line {error.lineno}, column {error.colno}"
         raise Refused(400, "body", text[:80], f"this is not JSON: {error.msg} at {where}", "send JSON") from error
