@@ -77,6 +77,12 @@ def will_be_resolved(stored: StoredAlert) -> bool:
     return bool(alert.resolves) if _is_stated(alert) else alert.annotations.get("source") in _TOOLS_THAT_RESOLVE
 
 
+def may_end_with_incident(alert: Alert) -> bool:
+    """Return whether `end_alerts` might end an alert. Whether it does can also depend on the sender's history."""
+    is_resolved_by_sender = alert.source in _ENDPOINTS_THAT_RESOLVE or will_be_resolved(StoredAlert(alert, None, ()))
+    return alert.status == "firing" and not is_resolved_by_sender
+
+
 def _is_stated(alert: Alert) -> bool:
     """Return whether the alert itself specifies how it ends."""
     return alert.resolves is not None or alert.expires_after_seconds is not None

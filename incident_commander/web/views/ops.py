@@ -75,6 +75,7 @@ class AboutView(Value):
 
     Attributes:
         firing: How many of its alerts are firing, apart from declarations, which end when it is closed.
+        alerts_may_end: Whether closing the incident might end some of those alerts instead of silencing them.
         close_waits, resolve_waits: How long the firing alerts are silenced after closing and after resolving the
             incident.
         symptom: What is broken, in more words than the title has.
@@ -95,6 +96,7 @@ class AboutView(Value):
     source: str = ""
     ended: bool = False
     firing: int = 0
+    alerts_may_end: bool = False
     close_waits: str = ""
     resolve_waits: str = ""
     actions: tuple[str, ...] = ()

@@ -92,10 +92,21 @@ async def test_without_telemetry_a_question_is_answered_from_the_alerts(team):
     assert search_incident_facts("Is the cache ok?", data).text.startswith("This is not known.")
 
 
+@pytest.mark.parametrize(("fields", "is_ended"), [({}, True), ({"resolves": False}, True), ({"resolves": True}, False)])
+async def test_the_dialog_says_in_advance_that_closing_may_end_an_alert_instead_of_silencing_it(team, fields, is_ended):
+    sent = {"id": "a1", "source": "cron", "name": "JobFailed", "service": "billing", "severity": "critical", **fields}
+    answer = await team.visitor().post("/api/alerts/generic", json=sent)
+    incident = answer.json()["outcomes"][0]["incident_id"]
+    assert (await page(team, incident)).about.alerts_may_end == is_ended
+    await run(team, "close", incident, closure="false_alarm")
+    assert (await page(team, incident)).about.firing == (0 if is_ended else 1)
+
+
 async def test_closing_needs_a_reason_and_the_page_then_warns_that_an_alert_fires(team):
     incident = await fire(team, alert("Down", "shop"))
     about = (await page(team, incident)).about
     assert (about.firing, about.close_waits, about.resolve_waits) == (1, "4 h", "15 min")
+    assert not about.alerts_may_end
     with pytest.raises(ValueError, match="Choose a reason"):
         await run(team, "close", incident)
     await run(team, "close", incident, closure="false_alarm")

@@ -111,6 +111,11 @@ def _still_firing(waits: str) -> rx.Component:
             f" They will be silenced for {waits}. The incident reopens if an alert gets worse or is still firing "
             "after that.",
         ),
+        rx.cond(
+            LiveState.about.alerts_may_end,
+            " However, if an alert's sender has never reported a resolution, the alert is marked as resolved instead. "
+            "It is not silenced if it is sent again.",
+        ),
     )
     ended = render_checkbox(
         "Mark the alerts as resolved (if your monitoring will not resolve them)", name="alerts_ended", wide=True

@@ -3,6 +3,7 @@
 from datetime import datetime, timedelta
 from typing import get_args
 
+from incident_commander.alerts.grouping.closing import may_end_with_incident
 from incident_commander.core.base import ServiceName, get_utc_now
 from incident_commander.core.fixes.ballot import QuorumRule
 from incident_commander.core.fixes.plan import Action, ActionName
@@ -60,6 +61,7 @@ def build_incident_header(data: IncidentData, now: datetime, silence: timedelta 
         source=source.source if source else "",
         ended=incident.ended_at is not None,
         firing=count_firing_alerts(data.counts) - data.open_declarations,
+        alerts_may_end=any(may_end_with_incident(alert) for alert in data.alerts if not alert.is_declared),
         close_waits=text.format_duration(silence.total_seconds()),
         resolve_waits=text.format_duration(min(silence, SILENCE_AFTER_RESOLVE).total_seconds()),
         actions=tuple(actions),
