@@ -115,6 +115,7 @@ def _still_firing(waits: str) -> rx.Component:
             LiveState.about.alerts_may_end,
             " However, if an alert's sender has never reported a resolution, the alert is marked as resolved instead. "
             "It is not silenced if it is sent again.",
+            "",
         ),
     )
     ended = render_checkbox(
