@@ -75,6 +75,7 @@ def change_state(alarm, state):
 
 
 def evaluate_alarms():
+    iam_evaluator.pin_request_origin("127.0.0.1", True)  # EventBridge delivers this thread's events to the queue.
     while True:
         time.sleep(EVALUATION_SECONDS)
         for (account, region, _), alarm in list(cloudwatch._alarms._data.items()):
