@@ -147,8 +147,8 @@ def _downloading_packages(project: Path, environment: Mapping[str, str], lock: i
 
     with tempfile.TemporaryDirectory(dir=project) as folder:
         shutil.copytree(project / "reflex.lock", folder, dirs_exist_ok=True)
-        # The compilation takes longer, so it gets the CPU first.
-        command = ["nice", "npm", "ci", "--silent", "--ignore-scripts", "--legacy-peer-deps"]
+        # This keeps its normal priority. If it ended after the compilation, Reflex would install everything again.
+        command = ["npm", "ci", "--silent", "--ignore-scripts", "--legacy-peer-deps"]
         with open_process_group() as group:
             npm = subprocess.Popen(
                 command, cwd=folder, env=environment, pass_fds=[lock], stdin=subprocess.DEVNULL, process_group=group
