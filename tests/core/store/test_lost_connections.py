@@ -1,5 +1,6 @@
 """Connections to PostgreSQL have time limits, and are replaced when they stop answering."""
 
+import asyncio
 import contextlib
 
 import pytest
@@ -78,3 +79,31 @@ def test_the_workflow_engine_replaces_a_connection_through_a_proxy_that_hangs(pr
     with pool.connect() as connection:
         assert connection.scalar(text("SELECT 1")) == 1
     pool.dispose()
+
+
+async def test_the_lock_does_not_close_a_socket_that_the_event_loop_still_watches(proxied, monkeypatch):
+    """With uvloop, that can abort the whole process."""
+    proxy, url = proxied
+    lock, loop = SessionLock(url), asyncio.get_running_loop()
+    await lock.acquire()
+    connection, watched = lock._connected(), set()
+    socket, add_reader, remove_reader = connection.fileno(), loop.add_reader, loop.remove_reader
+
+    def watch(number, *callback):
+        watched.add(number)
+        add_reader(number, *callback)
+
+    def stop_watching(number):
+        watched.discard(number)
+        return remove_reader(number)
+
+    monkeypatch.setattr(loop, "add_reader", watch)
+    monkeypatch.setattr(loop, "remove_reader", stop_watching)
+    monkeypatch.setattr("incident_commander.core.store.upkeep.session_lock.ANSWER_SECONDS", 0.2)
+    proxy.drop_connections(acknowledged=True)
+    with pytest.raises(TimeoutError):
+        await lock.acquire()
+    assert socket in watched
+    await lock.release()
+    assert connection.closed
+    assert socket not in watched

@@ -49,7 +49,9 @@ class SessionLock:
     async def release(self) -> None:
         connection, self._connection = self._connection, None
         if connection is not None:
-            await connection.close()
+            # Wait for a cancelled query to end. Closing a socket that uvloop still watches can abort the process.
+            async with connection.lock:
+                await connection.close()
 
     async def _ask(self, query: str, *parameters: object) -> tuple[object, ...] | None:
         # Shielded: a cancelled query waits for the server again, which would delay the resignation.
