@@ -66,7 +66,9 @@ class Team:
         while not self.done.wait(0.1):
             try:
                 urllib.request.urlopen(f"http://127.0.0.1:{self.ports['front']}/work", timeout=2).close()
-            except urllib.error.HTTPError, OSError:
+            except urllib.error.HTTPError as answer:
+                answer.close()
+            except OSError:
                 continue
 
     def past(self) -> str:
