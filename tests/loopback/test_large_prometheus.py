@@ -31,9 +31,11 @@ async def test_a_million_series_are_discovered_within_the_stated_limits(server, 
         return answer
 
     monkeypatch.setattr(json_api, "send_http_query", counted)
+    # This checks the limits on queries and series. How long the answers take depends on the machine's load.
     monkeypatch.setattr(inventory, "WAIT_SECONDS", 600.0)
+    monkeypatch.setattr(inventory, "SURVEY_SECONDS", 600.0)
     before = own_metric(server, API_REQUESTS)
-    source = PrometheusSource(PrometheusAt(server.url))
+    source = PrometheusSource(PrometheusAt(server.url), seconds=600.0)
     try:
         found = await source.service_names()
     finally:
