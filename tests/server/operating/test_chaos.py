@@ -15,6 +15,7 @@ IN_SHORT = ("kill-worker", "disk-full", "upgrade")
 """`upgrade` also kills the only server; test_workers.py locks the database."""
 
 
+@pytest.mark.timeout(1800)  # A slower machine gets more alerts during a fault, and each is investigated.
 @pytest.mark.parametrize(
     "options",
     [
