@@ -117,6 +117,18 @@ def test_the_invariants_hold_when_a_moved_alert_returns_within_a_second():
 
 
 @pytest.mark.usefixtures("long_computation")
+def test_the_invariants_hold_when_an_alert_is_briefly_as_severe_as_its_acknowledged_namesake():
+    class WithHandover(Paging):
+        def hand_over(self, key):
+            with self.handover(key):
+                pass
+
+    start = (("two_teams_have_alerts", 0, "high", "high", "critical", True), ("hand_over", "A"))
+    later = (("fire", "B", "critical"), ("acknowledge", "B"), ("fire", "A", "critical"), ("resolve", "A"))
+    assert follow_history(WithHandover, *start, *later, ("time_passes", 900))
+
+
+@pytest.mark.usefixtures("long_computation")
 def test_the_invariants_hold_in_every_case_of_the_steps_that_wait_or_take_turns():
     with_one_away = follow_history(
         StepOptions,

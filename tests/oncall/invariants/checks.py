@@ -3,7 +3,7 @@
 from hypothesis.stateful import invariant
 
 from .model import Model
-from .organisation import LONGEST_WAIT, RANK, Chain
+from .organisation import LONGEST_WAIT, RANK, Chain, name_in_messages
 from .timetable import Timetable
 
 RESPONDER_ROUNDS = 3
@@ -37,7 +37,7 @@ class Checks(Model):
     def every_critical_alert_is_named_to_somebody_who_can_act(self):
         """Everybody in the routes may act. An alert must be named even if it has resolved in the meantime."""
         before, self._unnamed = self._unnamed, {}
-        self.resolved = [(key, alert) for key, alert in self.resolved if not self._is_muted_now(key, alert)]
+        self.resolved = [each for each in self.resolved if not (self._is_muted_now(*each) or self._has_namesake(*each))]
         owed = [(key, alert) for key, alert in self.firing.items() if self.is_owed_a_message(key)]
         for key, alert in (*owed, *self.resolved):
             naming = self.list_naming_messages(key, alert)
@@ -53,6 +53,11 @@ class Checks(Model):
     def _is_muted_now(self, key, alert):
         """Return whether a resolved alert has been muted since, which also cancels a message that was still waiting."""
         return self.in_trial() or self.is_silenced(key) or not self.route(key, alert.severity)
+
+    def _has_namesake(self, key, alert):
+        """Return whether an urgent alert of the same name fires in a resolved alert's incident, and stands for it."""
+        urgent = [name for name in self.alerts_in(alert.incident) if name != key and self.rank(name) >= RANK["high"]]
+        return any(self.is_heard(name) and name_in_messages(name) == name_in_messages(key) for name in urgent)
 
     def a_route_pages_only_when_that_is_due(self, page):
         escalation = page.escalation

@@ -17,7 +17,18 @@ from hypothesis.stateful import RuleBasedStateMachine
 from incident_commander.alerts.grouping import placement
 
 from ..team import team
-from .organisation import ACKNOWLEDGEMENT_LASTS, COVERS, DECLARED, LABELS, RANK, ROUTES, SERVICES, SILENCES, chains
+from .organisation import (
+    ACKNOWLEDGEMENT_LASTS,
+    COVERS,
+    DECLARED,
+    LABELS,
+    RANK,
+    ROUTES,
+    SERVICES,
+    SILENCES,
+    chains,
+    name_in_messages,
+)
 from .watched_team import WatchedTeam
 
 
@@ -240,7 +251,7 @@ class Model(RuleBasedStateMachine):
 
     def list_naming_messages(self, key, alert):
         """Return the messages that have named an alert since it began to fire."""
-        name = f"{LABELS.get(key, {}).get('alertname', key)} on {SERVICES[key]}"
+        name = name_in_messages(key)
         return [message for message in self.team.received if message.at >= alert.began_at and name in message.text]
 
     def note_arrival(self, key, severity, *, was_escalating=False):

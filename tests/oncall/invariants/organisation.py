@@ -109,3 +109,7 @@ SILENCES = {
 
 keys = st.sampled_from(sorted(SERVICES))
 severities = st.sampled_from(["high", "critical", "medium", "critical", "high", "low"])
+
+
+def name_in_messages(key):
+    return f"{LABELS.get(key, {}).get('alertname', key)} on {SERVICES[key]}"
