@@ -55,7 +55,7 @@ class Checks(Model):
         return self.in_trial() or self.is_silenced(key) or not self.route(key, alert.severity)
 
     def _has_namesake(self, key, alert):
-        """Return whether an urgent alert of the same name fires in a resolved alert's incident, and stands for it."""
+        """Return whether a resolved alert's incident has a firing, urgent alert with the same name and service."""
         urgent = [name for name in self.alerts_in(alert.incident) if name != key and self.rank(name) >= RANK["high"]]
         return any(self.is_heard(name) and name_in_messages(name) == name_in_messages(key) for name in urgent)
 

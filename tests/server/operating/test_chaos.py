@@ -13,14 +13,15 @@ pytestmark = pytest.mark.usefixtures("external_programs")
 
 IN_SHORT = ("kill-worker", "disk-full", "upgrade")
 """`upgrade` also kills the only server; test_workers.py locks the database."""
+LONG_RUN = (pytest.mark.full, pytest.mark.timeout(1800))
+"""A slower machine gets more alerts during a fault, and each is investigated."""
 
 
-@pytest.mark.timeout(1800)  # A slower machine gets more alerts during a fault, and each is investigated.
 @pytest.mark.parametrize(
     "options",
     [
         *(f"{name} --short" for name in IN_SHORT),
-        *(pytest.param(name, marks=pytest.mark.full) for name in faults.FAULTS),
+        *(pytest.param(name, marks=LONG_RUN) for name in faults.FAULTS),
     ],
 )
 def test_the_work_survives(command: Command, options: str, request: pytest.FixtureRequest) -> None:
