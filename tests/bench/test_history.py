@@ -12,12 +12,13 @@ from unittest.mock import patch
 
 import httpx
 import pytest
-from sqlalchemy import Engine, event
+from sqlalchemy import Engine, Pool, event
 
 from incident_commander.bench.history.copying import build_store_settings, copy_incidents, list_even_times
 from incident_commander.bench.history.originals import ALERT_ENDPOINT, build_alert_request, record_originals
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.configuration.secret_key import build_database
+from incident_commander.incidents.coordination.endings import announce_endings
 from incident_commander.incidents.impact import history
 from incident_commander.server.composition import build_commander, open_worker
 from incident_commander.web.api.guards.gate import create_in_process_transport
@@ -41,6 +42,7 @@ LIMITS = {
     "incidents.impact.totals.MAX_LISTED_INCIDENTS": 2,
     "web.views.insights.listing.MAX_INCIDENTS_PER_PAGE": 4,
     "core.store.ledger._LATEST_INCIDENTS": 4,
+    "core.store.ledger._EVENTS_AT_ONCE": 4,
 }
 """The limits on how many rows are read, lowered so that both stores reach them."""
 ROUTES = (
@@ -75,11 +77,18 @@ def count_instructions() -> Iterator[Counter[str]]:
         cursor.connection.execute("SELECT 1 FROM sqlite_master LIMIT 0")
         cursor.connection.set_progress_handler(note_progress, STEP)
 
+    def stop(connection, _record) -> None:
+        """Stop counting. The next user of the connection may poll through the driver, without starting a new count."""
+        if connection is not None:
+            connection.set_progress_handler(None, 0)
+
     event.listen(Engine, "before_cursor_execute", start)
+    event.listen(Pool, "checkin", stop)
     try:
         yield most
     finally:
         event.remove(Engine, "before_cursor_execute", start)
+        event.remove(Pool, "checkin", stop)
 
 
 def list_addresses(incident_id: str) -> Iterator[PageAddress]:
@@ -113,6 +122,8 @@ async def use_store(data_dir: Path, incidents: int) -> Counter[str]:
                 (opened,) = await unit.incidents.unfinished()
             while await is_investigated(commander.database, opened.id):  # noqa: ASYNC110
                 await asyncio.sleep(0.1)
+            # This job reads events only from its second run on, which its timer may or may not have reached.
+            await announce_endings(commander.database, commander.notifications)
             for within in (None, LIMITED):
                 await pages.bar(within)
                 await pages.dashboard(within)
