@@ -12,7 +12,9 @@ import os
 import sys
 import time
 
-from incident_commander.platforms.hosts import probe
+# The probe's package imports `cli` lazily, which would be too late: a machine's view hides the project's files.
+from incident_commander.platforms.hosts.probe import cli
+from incident_commander.platforms.hosts.probe.limits import COMMAND_ENVIRONMENT
 
 from ..confinement import find_leaks
 from . import kernel, relay, timer, view
@@ -28,7 +30,7 @@ def main(arguments: list[str]) -> None:
             timer.sample_forever()
         case ["probe", name, mode]:
             machine = _enter_machine(name, is_acting=mode == "act")
-            sys.exit(probe.main(["--policy", str(machine.policy_file), mode]))
+            sys.exit(cli.main(["--policy", str(machine.policy_file), mode]))
         case ["relay"]:
             relay.relay_forever()
         case ["leaks", name]:
@@ -36,7 +38,7 @@ def main(arguments: list[str]) -> None:
             sys.stdout.writelines(f"{leak}\n" for leak in find_leaks(view.REAL_PROC))
         case ["run", name, program, *words]:
             _enter_machine(name, is_acting=True)
-            os.execvpe(program, [program, *words], probe.COMMAND_ENVIRONMENT)
+            os.execvpe(program, [program, *words], COMMAND_ENVIRONMENT)
         case ["start" | "stop" | "restart" | "check" | "reload" as verb, system, program]:
             try:
                 _administer(verb, system, program)
