@@ -29,7 +29,11 @@ def start_unit(host, name, *settings):
 
 
 def wait_for(host, unit, name, value):
-    wait_until(lambda: host.run(f"systemctl show --value -p {name} {unit}").strip() == value)
+    try:
+        wait_until(lambda: host.run(f"systemctl show --value -p {name} {unit}").strip() == value)
+    except AssertionError as error:
+        error.add_note(host.run(f"systemctl status {unit}; journalctl --lines 20", check=False))
+        raise
 
 
 @pytest.mark.full
@@ -44,9 +48,9 @@ def test_it_reports_units_with_their_limits_restarts_and_exit_reasons(host):
     assert (app.open_files_limit, app.task_limit, app.memory_limit_bytes) == (77, 9, 100 << 20)
 
     host.run("systemctl kill -s KILL app worker")
-    start_unit(host, "backup", "Type=oneshot", "ExecStart=sh -c 'exit 3'")
     wait_for(host, "worker", "NRestarts", "1")
     wait_for(host, "worker", "SubState", "running")
+    start_unit(host, "backup", "Type=oneshot", "ExecStart=sh -c 'exit 3'")
     host.run("journalctl --sync")
     report = report_of(host)
 
