@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import logging
 import socket
+from collections.abc import Awaitable
 from typing import Any, Self
 
 from psycopg import AsyncConnection, Connection, OperationalError
@@ -17,7 +18,7 @@ from psycopg.pq import TransactionStatus
 from .url import ANSWER_SECONDS
 
 PING_SECONDS = 8.0
-"""How long the pool waits when it tests a connection before using it."""
+"""How long to wait for the statements that are never slow: the pool's test of a connection, and a rollback."""
 
 _log = logging.getLogger(__name__)
 
@@ -37,9 +38,16 @@ class LimitedConnection(AsyncConnection):
     async def wait[T](self, gen: PQGen[T], *args: Any, **options: Any) -> T:  # noqa: ANN401 - the driver's
         """Wait for the server. The driver does all its waiting in this method."""
         seconds = PING_SECONDS if self.autocommit else self._answer_seconds  # only the pool's test uses autocommit
+        return await self._limit(super().wait(gen, *args, **options), seconds)
+
+    async def rollback(self) -> None:
+        """Roll back with the short limit. SQLAlchemy does this when it closes a session, and ignores cancellations."""
+        await self._limit(super().rollback(), PING_SECONDS)
+
+    async def _limit[T](self, answer: Awaitable[T], seconds: float) -> T:
         timer = asyncio.get_running_loop().call_later(seconds, self._disconnect, seconds)
         try:
-            return await super().wait(gen, *args, **options)
+            return await answer
         finally:
             timer.cancel()
 

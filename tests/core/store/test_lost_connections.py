@@ -15,7 +15,7 @@ from incident_commander.core.store.dialect import (
 )
 from incident_commander.core.store.upkeep.outage import is_outage
 from incident_commander.core.store.upkeep.session_lock import SessionLock
-from incident_commander.core.store.url import build_workflow_database_url
+from incident_commander.core.store.url import SLOW_ANSWER_SECONDS, build_workflow_database_url
 from incident_commander.incidents.workflows.engine import _engine_options
 
 from .databases import Home, opened
@@ -107,3 +107,23 @@ async def test_the_lock_does_not_close_a_socket_that_the_event_loop_still_watche
     await lock.release()
     assert connection.closed
     assert socket not in watched
+
+
+async def test_a_reader_does_not_wait_for_its_rollback_as_long_as_for_a_slow_query(proxied, tmp_path, monkeypatch):
+    """Nothing can cancel that wait, so it would keep a former leader out of the next election."""
+    proxy, url = proxied
+    monkeypatch.setattr("incident_commander.core.store.answer_limit.PING_SECONDS", 1)
+    async with opened(Home(url, tmp_path / "key")) as database:
+
+        async def read():
+            async with database.read() as unit:
+                await unit.values.get("anything")
+                proxy.drop_connections(acknowledged=True)
+
+        reading = asyncio.create_task(read())
+        ended, _ = await asyncio.wait([reading], timeout=SLOW_ANSWER_SECONDS / 10)
+        proxy.close()  # This ends a wait that has no limit.
+        with pytest.raises(OperationalError) as failed:
+            await reading
+    assert ended
+    assert is_outage(failed.value)
