@@ -113,13 +113,15 @@ def _still_firing(waits: str) -> rx.Component:
         ),
         rx.cond(
             LiveState.about.alerts_may_end,
-            " However, if an alert's sender has never reported a resolution, the alert is marked as resolved instead. "
-            "It is not silenced if it is sent again.",
+            " However, if an alert's sender has never reported any alert as resolved, the alert is marked as resolved "
+            "instead of being silenced.",
             "",
         ),
     )
     ended = render_checkbox(
-        "Mark the alerts as resolved (if your monitoring will not resolve them)", name="alerts_ended", wide=True
+        "Mark the alerts as resolved instead of silencing them. Use this if your monitoring will not resolve them.",
+        name="alerts_ended",
+        wide=True,
     )
     return rx.cond(
         count > 0,
