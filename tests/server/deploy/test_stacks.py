@@ -13,6 +13,7 @@ import sys
 from pathlib import Path
 
 import cfnlint.api
+import cfnlint.helpers
 import pytest
 from botocore.session import get_session
 from typer.testing import CliRunner
@@ -436,6 +437,10 @@ def test_a_stage_with_ai_actions_and_no_standby_is_clean_too(stages, tmp_path):
     assert instances["Condition"] == {"StringEquals": {"ssm:resourceTag/incident-commander": ["production"]}}
 
 
+REGIONS_WITHOUT_SCHEMAS = ("sa-west-1",)
+"""The regions that cfn-lint does not know yet."""
+
+
 @pytest.mark.usefixtures("external_programs")
 @pytest.mark.full
 def test_the_stacks_of_every_commercial_region_are_clean_in_that_region(tmp_path):
@@ -445,7 +450,9 @@ def test_the_stacks_of_every_commercial_region_are_clean_in_that_region(tmp_path
     variables = {"JSII_RUNTIME_PACKAGE_CACHE": "disabled", "CDK_DISABLE_STACK_TRACE": "1", "CDK_VALIDATION": "false"}
     with only_aws(PATH=f"{TOOLS}{os.pathsep}{os.environ['PATH']}", **variables):
         subprocess.run([sys.executable, "-c", ALL_REGIONS, tmp_path], input=blueprints, text=True, check=True)
-    assert [finding for region in REGIONS.commercial for finding in lint(tmp_path / region, region)] == []
+    with_schemas = [region for region in REGIONS.commercial if region not in REGIONS_WITHOUT_SCHEMAS]
+    assert set(cfnlint.helpers.REGIONS).isdisjoint(REGIONS_WITHOUT_SCHEMAS)
+    assert [finding for region in with_schemas for finding in lint(tmp_path / region, region)] == []
     for stage in stages:
         templates = {part: template_in(tmp_path / stage.region, part) for part in stage.stacks}
         assert sum("Budget" in each["Resources"] for each in templates.values()) == 1
