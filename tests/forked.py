@@ -20,6 +20,13 @@ def use_fork_server() -> None:
     workers.START_METHOD = "forkserver"
 
 
+def wait_for_fork_server() -> None:
+    """Wait until the fork server has finished its imports. Until then, starting a worker blocks the event loop."""
+    process = multiprocessing.get_context("forkserver").Process()
+    process.start()
+    process.join()
+
+
 class ForkedGroup(ProcessGroup):
     """A process group that runs what `python -m` would: a module with its arguments."""
 

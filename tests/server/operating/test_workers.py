@@ -10,6 +10,7 @@ import pytest
 
 from incident_commander.core.base import IncidentId
 from tests.core.store.databases import Home, sqlite_home
+from tests.forked import wait_for_fork_server
 from tests.incidents.serving import commander, ended, first, handed_over, post
 
 pytestmark = pytest.mark.usefixtures("processes")
@@ -33,6 +34,7 @@ async def test_changes_reach_the_listeners_of_the_other_worker_which_leads_after
 
 @pytest.mark.full
 async def test_a_paced_practice_run_is_started_approved_and_scraped_on_the_other_worker(home: Home) -> None:
+    wait_for_fork_server()  # The simulated clock would keep running meanwhile, and the leader would lose its lock.
     async with commander(home), commander(home) as other:
         run = await other.operations.start_scenario("storage_failure", 1, pace=60, approver="person")
 
