@@ -1,4 +1,4 @@
-# From the top of the checkout: docker build -f packaging/Dockerfile -t incident-commander:0.7.0 .
+# From the top of the checkout: docker build -f packaging/Dockerfile -t incident-commander:0.8.0 .
 # scripts/image does the same with Docker or Podman, and can install a release wheel in place of the checkout.
 ARG BASE=python:3.15-slim-trixie
 

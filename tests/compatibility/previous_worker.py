@@ -1,4 +1,4 @@
-"""A worker of version 0.6 that starts an action, an approval request and an escalation, and waits to be killed.
+"""A worker of the previous release that starts an action, an approval request and an escalation, and then waits.
 
 It is run with that version's package, so it uses that version's names.
 """

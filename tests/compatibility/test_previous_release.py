@@ -27,7 +27,8 @@ from ..running import REPOSITORY, ProcessGroup, wait_until
 
 pytestmark = pytest.mark.usefixtures("processes")
 
-PREVIOUS_COMMIT, PREVIOUS_VERSION, PREVIOUS_DATA_VERSION = "53e15812c", "0.6.0", "0024"
+PREVIOUS_COMMIT, PREVIOUS_VERSION, PREVIOUS_DATA_VERSION = "0f1f380f9", "0.7.0", "0025"
+COMMIT_OF_0_6 = "53e15812c"
 COMMIT_OF_0_5 = "aad24951"
 """The last release that stored secrets unmasked, and that had the modules under their earlier names."""
 ROUTES = """
@@ -74,6 +75,11 @@ def unpack_release(commit, folder):
 @pytest.fixture(scope="module")
 def previous(tmp_path_factory):
     return unpack_release(PREVIOUS_COMMIT, tmp_path_factory.mktemp("previous"))
+
+
+@pytest.fixture(scope="module")
+def version_0_6(tmp_path_factory):
+    return unpack_release(COMMIT_OF_0_6, tmp_path_factory.mktemp("version_0_6"))
 
 
 @pytest.fixture(scope="module")
@@ -213,13 +219,14 @@ def test_each_release_uses_the_configuration_that_the_other_one_saves(team, prev
     team.wait_for_page("cho", "savedbynew")
 
 
-def test_what_the_previous_release_stored_is_read_whole_after_an_upgrade(team, previous):
+@pytest.mark.parametrize("release", ["previous", pytest.param("version_0_6", marks=pytest.mark.full)])
+def test_what_the_previous_release_stored_is_read_whole_after_an_upgrade(team, release, request):
     site = team.site
 
     def read(worker, path):
         return site.client.get(worker.url + path).raise_for_status().json()
 
-    old = site.start(variables=previous)
+    old = site.start(variables=request.getfixturevalue(release))
     team.fire(old, "stored")
     path = f"/api/incidents/{team.incidents_of(old)['stored']}"
     wait_until(lambda: "diagnosis.made" in str(read(old, f"{path}/timeline")), 120, "a diagnosis")

@@ -12,7 +12,7 @@ from incident_commander.platforms.hosts.doctor import check_fleet
 
 from ..hosts.private_host import APP_CONFIGURATION, APP_LOG, APP_POLICY, PROBE, private_host
 from ..hosts.probe_requests import perform, restoring
-from .test_previous_release import COMMIT_OF_0_5, PREVIOUS_COMMIT, unpack_release
+from .test_previous_release import COMMIT_OF_0_5, COMMIT_OF_0_6, PREVIOUS_COMMIT, unpack_release
 
 pytestmark = pytest.mark.usefixtures("external_programs")
 
@@ -36,7 +36,7 @@ def released_probe(commit, tmp_path):
     return subprocess.check_output([sys.executable, "-c", PRINT_PROBE], cwd=tmp_path, env=variables)
 
 
-@pytest.mark.parametrize("commit", [COMMIT_OF_0_5, PREVIOUS_COMMIT])
+@pytest.mark.parametrize("commit", [COMMIT_OF_0_5, COMMIT_OF_0_6, PREVIOUS_COMMIT])
 async def test_the_released_probe_reports_and_the_new_one_keeps_its_history(commit, released_probe):
     since = datetime.now(UTC) - timedelta(hours=1)
     with private_host() as host:

@@ -12,7 +12,7 @@ from ..fixes.policy.test_touched_services import order, shared_release
 from ..hosts.incidents import OneHost, executor_of, observed_case
 from ..hosts.private_host import PROBE
 from ..hosts.runaway_host import runaway_host, share_release
-from .test_previous_release import previous as previous
+from .test_previous_release import version_0_6 as version_0_6
 
 READ_PLAN = """
 from incident_commander.core.fixes.plan import Plan
@@ -32,16 +32,16 @@ def run_released(variables, code, given=""):
 
 
 @pytest.mark.usefixtures("processes")
-def test_a_released_worker_reads_the_plan_with_its_digest_but_does_not_run_it(previous):
+def test_a_released_worker_reads_the_plan_with_its_digest_but_does_not_run_it(version_0_6):
     plan = order(shared_release())
-    assert run_released(previous, READ_PLAN, plan.model_dump_json()) == f"{plan.digest} refused\n"
+    assert run_released(version_0_6, READ_PLAN, plan.model_dump_json()) == f"{plan.digest} refused\n"
 
 
 @pytest.mark.full
 @pytest.mark.usefixtures("external_programs")
-async def test_the_released_probe_runs_a_fix_whose_services_this_server_has_resolved(previous, tmp_path):
+async def test_the_released_probe_runs_a_fix_whose_services_this_server_has_resolved(version_0_6, tmp_path):
     with runaway_host() as host:
-        host.write(PROBE, run_released(previous, PRINT_PROBE), 0o755)
+        host.write(PROBE, run_released(version_0_6, PRINT_PROBE), 0o755)
         share_release(host, "raise SystemExit(1)")
         plan = order((await observed_case(OneHost(host), "shop", get_utc_now())).observations, target="shop")
         assert plan.listed_targets == ("shop", "payments")

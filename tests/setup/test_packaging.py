@@ -36,8 +36,15 @@ def test_the_packaging_and_the_manual_use_the_version_in_pyproject():
     ]
     assert {"Dockerfile", "stages.toml"} <= {path.name for path, _ in tags}
     assert [(path, tag) for path, tag in tags if tag != version] == []
-    series = version.rpartition(".")[0]
-    assert f"\n### Version {series}\n" in (REPOSITORY / "docs/running/upgrade.md").read_text()
+    assert f"\n## {version}\n" in (REPOSITORY / "CHANGELOG.md").read_text()
+
+
+def test_the_wheel_and_the_image_contain_the_changelog_that_the_manual_shows():
+    assert "../../CHANGELOG.md" in (REPOSITORY / "docs/running/upgrade.md").read_text()
+    build = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())["tool"]["hatch"]["build"]
+    included = build["targets"]["wheel"]["force-include"]
+    assert "CHANGELOG.md" in included
+    assert {f"!{name}" for name in included} <= set((PACKAGING / "Dockerfile.dockerignore").read_text().split())
 
 
 def test_the_image_has_ssh_and_the_user_entry_that_ssh_needs():
