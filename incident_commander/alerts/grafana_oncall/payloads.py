@@ -95,7 +95,8 @@ def parse_integration_payload(integration: Integration, body: JsonValue, receive
     known = _read_known_format(integration, payload, received_at)
     parsed = add_sent_payload(known or _read_fields(integration, payload, received_at), body, integration.type)
     parsed = replace(parsed, resolved_group=_read_resolved_group(integration, payload, parsed))
-    return _assign_alerts(integration, parsed, _read_field(payload, "groupKey") if known else "")
+    group_key = _read_field(payload, "groupKey") if known else ""
+    return _assign_alerts(integration, parsed, group_key, _read_field(payload, "externalURL"))
 
 
 def parse_integration_notification(integration: Integration, envelope: SnsEnvelope, received_at: datetime) -> Parsed:
@@ -128,24 +129,29 @@ def mark_integration_alert(integration: Integration, alert: Alert, group: str) -
     )
 
 
-def _assign_alerts(integration: Integration, parsed: Parsed, group_key: str = "") -> Parsed:
+def _assign_alerts(integration: Integration, parsed: Parsed, group_key: str = "", sender: str = "") -> Parsed:
     """Keep an integration's alerts apart from those of all other senders. Its token cannot report changes."""
     alerts = []
     for alert in parsed.alerts:
         fingerprint = integration.compute_fingerprint("alert", alert.fingerprint)
         own = alert.updated({"fingerprint": fingerprint, "earlier_fingerprints": (), "recognition": None})
         marked = mark_integration_alert(integration, own, _identify_group(integration, alert, group_key))
-        alerts.append(_add_likeness(integration, marked, group_key))
+        alerts.append(_add_likeness(integration, marked, group_key, sender))
     return replace(parsed, alerts=tuple(alerts), changes=())
 
 
-def _add_likeness(integration: Integration, alert: Alert, group_key: str) -> Alert:
+def _add_likeness(integration: Integration, alert: Alert, group_key: str, sender: str) -> Alert:
     """Let a resolution find an alert by its group or title. The key depends on the token, whatever a payload says."""
     is_grouped = group_key and alert.source == "alertmanager"
-    shared = group_key if is_grouped else alert.annotations.get(INTEGRATION_LIKENESS)
+    shared = _name_group(group_key, sender) if is_grouped else alert.annotations.get(INTEGRATION_LIKENESS)
     if not shared or (likeness := _compute_likeness(integration, shared)) == alert.likeness:
         return alert
     return alert.updated({"annotations": alert.annotations | {INTEGRATION_LIKENESS: likeness}})
+
+
+def _name_group(group_key: str, sender: str) -> str:
+    """Tell apart the groups of Alertmanagers that have the same configuration. `sender` is the `externalURL`."""
+    return f"{group_key} {sender}".strip()
 
 
 def _compute_likeness(integration: Integration, shared: str) -> str:
@@ -161,7 +167,8 @@ def _read_resolved_group(integration: Integration, payload: JsonObject, parsed: 
         return None
     ended_at = max(alert.ends_at or alert.received_at for alert in parsed.alerts)
     scopes = {frozenset(identify_from_labels(alert.labels).scope.items()) for alert in parsed.alerts}
-    return ResolvedGroup(_compute_likeness(integration, group_key), ended_at, frozenset(scopes))
+    group = _name_group(group_key, _read_field(payload, "externalURL"))
+    return ResolvedGroup(_compute_likeness(integration, group), ended_at, frozenset(scopes))
 
 
 def _identify_group(integration: Integration, alert: Alert, group_key: str) -> str:

@@ -4,7 +4,8 @@ Alertmanager leaves silenced and inhibited alerts out of its messages, so it nev
 continue, so they end as `expired`, which is no evidence of a recovery.
 
 A `groupKey` is only a route and some labels, so Alertmanagers with the same configuration send the same keys. A message
-therefore ends only the alerts that share both their incident and their environment with the alerts that it lists.
+therefore ends only the alerts that share their Alertmanager's address, their incident and their environment with the
+alerts that it lists.
 """
 
 from collections.abc import Sequence

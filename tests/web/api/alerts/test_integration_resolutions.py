@@ -63,6 +63,15 @@ async def test_a_resolved_group_leaves_the_alerts_of_another_cluster_firing(serv
     assert await read_statuses(served, fired) == ["resolved", "firing"]
 
 
+async def test_a_resolved_group_leaves_the_alerts_of_another_alertmanager_firing(served):
+    path = await add_integration(served, "alertmanager")
+    east, west = ({"externalURL": f"https://alertmanager.{site}.example"} for site in ("east", "west"))
+    fired = await post(served, path, build_group("firing", "a", "b") | east)
+    fired += await post(served, path, build_group("firing", "c") | west)
+    await post(served, path, build_group("resolved", "a") | east)
+    assert await read_statuses(served, fired) == ["resolved", "expired", "firing"]
+
+
 async def test_a_truncated_resolution_leaves_the_unlisted_alerts_firing(served):
     path = await add_integration(served, "alertmanager")
     fired = await post(served, path, build_group("firing", "a", "b"))
