@@ -3,6 +3,7 @@
 import hmac
 import json
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
@@ -19,10 +20,10 @@ from incident_commander.alerts import Intake, parse_alertmanager
 from incident_commander.core.base import IncidentId
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database
-from incident_commander.incidents.people.assignment import record_acknowledgement
+from incident_commander.incidents.people.assignment import record_acknowledgement, withdraw_assignment
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.incidents.people.pagerduty import PagerDutyWebhooks
-from incident_commander.oncall.channels import create_channels
+from incident_commander.oncall.channels import Message, create_channels
 from incident_commander.oncall.channels.pagerduty import fetch_pagerduty_alert_keys
 from incident_commander.oncall.decisions.watcher import Watcher
 from incident_commander.oncall.delivery import attempts, pacing
@@ -225,3 +226,38 @@ async def test_a_typed_reason_is_not_mistaken_for_a_change_in_pagerduty(linked: 
     await record_acknowledgement(linked.database, ONE, "Ben", "Ben", "acknowledged in PagerDuty")
     assert await linked.sent() == ["trigger", "acknowledge"]
     assert await linked.ignores(late)
+
+
+@pytest.mark.parametrize("acknowledged_there", [False, True])
+async def test_an_acknowledgement_that_is_withdrawn_here_pages_there_again_once(
+    linked: Linked, acknowledged_there: bool
+) -> None:
+    await breaks(linked.database, ONE)
+    await linked.look()
+    if acknowledged_there:
+        await linked.post(event("acknowledged"))
+    else:
+        await record_acknowledgement(linked.database, ONE, "Ben", "Ben")
+    before = await linked.sent()
+    await withdraw_assignment(linked.database, ONE, "Ben", "I cannot reach my laptop")
+    assert await linked.sent() == await linked.sent() == [*before, "resolve", "trigger"]
+    await record_acknowledgement(linked.database, ONE, "Cy", "Cy")
+    assert await linked.sent() == [*before, "resolve", "trigger", "acknowledge"]
+
+
+async def test_an_acknowledgement_that_times_out_there_is_left_to_pagerduty(linked: Linked) -> None:
+    await breaks(linked.database, ONE)
+    await linked.look()
+    await linked.post(event("acknowledged"))
+    await linked.look()
+    await linked.post(event("unacknowledged", None))
+    assert await linked.sent() == ["trigger"]
+
+
+async def test_a_url_cannot_replace_the_key_or_the_action(linked: Linked) -> None:
+    (channel,) = create_channels([f"{CHANNEL}?dedup=shared&action=resolve"], "")
+    page = Message("Down", "Checkout is down", "critical", urgent=True, key=ONE)
+    for message in (page, replace(page, acknowledging=True), replace(page, ending=True)):
+        assert await channel.send(message) == ""
+    sent = [(request.body["event_action"], request.body["dedup_key"]) for request in linked.server.requests]
+    assert sent == [("trigger", ONE), ("acknowledge", ONE), ("resolve", ONE)]

@@ -148,7 +148,7 @@ class NotifiedState(Value):
             stored by an earlier version.
         returns: How often the incident recurred after it was reported as ended.
         channels: The names of all channels that were notified.
-        acknowledged: The sequence number of the last `incident.taken` event that was forwarded to PagerDuty.
+        acknowledged: The sequence number of the last acknowledgement or withdrawal that was forwarded to PagerDuty.
         assigned: The sequence number of the last handover or assignment about which the new holder was notified.
         repeating: The channels, such as Pushover, that repeat a message about the incident until they are told to stop.
         conclusions: The keys of the model's conclusions and commands to copy that were reported.

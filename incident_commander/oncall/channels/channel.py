@@ -64,6 +64,8 @@ _KEYS: Mapping[str, tuple[str, str]] = {
 Each entry has the URL parameter that carries the incident key, and the Apprise action for a message.
 Opsgenie and Jira add a new alert to the open one with the same alias.
 """
+_PAGERDUTY_OVERRIDE = re.compile(r"(?<=[?&])(?:dedup|action)=[^&]*&?", re.IGNORECASE)
+"""The URL parameters that would give all incidents one key, or resolve them instead of paging."""
 _SHOWS_MARKDOWN = frozenset({"discord", "mmost", "mmosts"})
 """The services that interpret plain text as Markdown. Apprise sends them the text without escaping it."""
 _NEEDS_LINK_MARKUP = frozenset({"workflow", "workflows"})
@@ -100,9 +102,11 @@ class Channel:
 
     def __init__(self, url: str, number: int = 1, timeout_seconds: float = TIMEOUT_SECONDS) -> None:
         silence_apprise()
-        self._url = url
         self.checksum = sha256(url.encode()).hexdigest()[:4]
         self._schema = urlsplit(url).scheme.lower()
+        if self._schema == "pagerduty":
+            url = _PAGERDUTY_OVERRIDE.sub("", url)
+        self._url = url
         self._timeout_seconds = timeout_seconds
         plain = _made(url)
         if not plain:

@@ -20,8 +20,7 @@ def build_followup_request(service: NotifyBase, message: Message) -> Callable[[]
     """Return a function that sends a message's request, or None if Apprise can send the message itself."""
     post = partial(observed_requests.post, timeout=service.request_timeout, verify=service.verify_certificate)
     if message.acknowledging and isinstance(service, NotifyPagerDuty):
-        key = service.dedup or message.key
-        event = {"routing_key": service.integration_key, "event_action": "acknowledge", "dedup_key": key}
+        event = {"routing_key": service.integration_key, "event_action": "acknowledge", "dedup_key": message.key}
         return partial(post, PAGERDUTY_API_LOOKUP[service.region_name], json=event)
     if message.acknowledging and isinstance(service, NotifyPushover):
         url = service.notify_url.replace(

@@ -125,7 +125,11 @@ def build_envelopes(
             of_channel[due.channel] = pages.setdefault((due.page.route, due.change, envelope.only_answers), envelope)
         of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
     _reset_rounds_of_first_pages(pages.values(), before)
-    envelopes = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
+    withdrawn = list_pagers_to_retrigger(paging, before, history, routing)
+    envelopes = [*_pager_resets(paging, before, history, routing, now, withdrawn), *pages.values()]
+    if before is not None and (unpaged := [name for name in withdrawn if name not in of_channel]):
+        envelopes.append(Envelope("untaken", before.severity, True, {name: [] for name in unpaged}))
+        of_channel |= dict.fromkeys(unpaged, envelopes[-1])
     if assignment is not None and update.known is not None:
         channels = _list_assignee_channels(assignment, update.known.severity, routing)
         if names := [name for name in channels if name not in of_channel]:
@@ -493,13 +497,34 @@ def _select_update_channels(
     )
 
 
+def list_pagers_to_retrigger(
+    paging: PagingPlan, before: NotifiedState | None, history: PagingHistory, routing: Routing
+) -> list[str]:
+    """Return the paging services in which an incident is still acknowledged, although that was withdrawn here.
+
+    PagerDuty's Events API cannot undo an acknowledgement, and a trigger of an acknowledged incident pages nobody.
+    """
+    if before is None or before.phase in ENDED or history.withdrawn <= before.acknowledged or paging.is_quiet:
+        return []
+    unanswered = paging.unanswered_channels if paging.holder else {*paging.unanswered_channels, *routing.always}
+    waiting = (name for name in before.channels if name in unanswered and name in routing.channels)
+    return [name for name in waiting if routing.channels[name].acknowledges]
+
+
 def _pager_resets(
-    paging: PagingPlan, before: NotifiedState | None, history: PagingHistory, routing: Routing, now: datetime
+    paging: PagingPlan,
+    before: NotifiedState | None,
+    history: PagingHistory,
+    routing: Routing,
+    now: datetime,
+    withdrawn: Sequence[str],
 ) -> list[Envelope]:
-    if before is None or before.phase in ENDED or not history.responsibility.attended:
+    if before is None or before.phase in ENDED or not (withdrawn or history.responsibility.attended):
         return []
     starting = (due for due in paging.due if due.page.started_at == now and not paging.holder)
     notices = (due for due in paging.due if due.change in _ABOUT_NEWEST_ALERT)
     again = [due.channel for due in (*starting, *notices) if due.channel in before.channels]
-    pagers: dict[str, list[EscalationStep]] = {name: [] for name in again if routing.channels[name].keeps_incidents}
+    pagers: dict[str, list[EscalationStep]] = {
+        name: [] for name in (*again, *withdrawn) if routing.channels[name].keeps_incidents
+    }
     return [Envelope("back", before.severity, True, pagers, resets_pager=True)] if pagers else []

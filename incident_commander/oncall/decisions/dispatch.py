@@ -29,6 +29,7 @@ from .addressing import (
     build_envelopes,
     build_model_envelopes,
     build_team_envelopes,
+    list_pagers_to_retrigger,
     mark_model_quotations,
     move_updates_to_ordinary_rules,
     remove_needless_calls,
@@ -151,6 +152,8 @@ async def prepare_dispatch(
     notifications = [_with_seen(notification, history) for notification in notifications]
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
     known = _known(update, paging, incident, history, addressed, routing)
+    if known is not None and list_pagers_to_retrigger(paging, before, history, routing):
+        known = known.updated({"acknowledged": history.withdrawn})
     dispatch = Dispatch(incident, paging, before, known, title, deadline, notifications, is_paged)
     _cancel_repeats(dispatch, now)
     return dispatch

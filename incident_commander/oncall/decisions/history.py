@@ -88,6 +88,7 @@ class PagingHistory:
         snooze: Who last snoozed the incident, and what they could see.
         asked_at: The time since which a person has been needed.
         restarted: The sequence number of the last event that ended the incident or withdrew an acknowledgement.
+        withdrawn: The sequence number of the last withdrawal of an acknowledgement, unless it was made in PagerDuty.
         returned_at: When the incident was last reopened.
         cause_key: Identifies the `cause`, or else the `place`, whatever its wording.
         plan: The plan of the newest approval request, or the model's proposal that this request joins.
@@ -114,6 +115,7 @@ class PagingHistory:
     asked_at: datetime | None = None
     returned_at: datetime | None = None
     restarted: int = 0
+    withdrawn: int = 0
     closed_by_person: bool = False
     was_merged: bool = False
     is_acting: bool = False
@@ -205,8 +207,7 @@ class PagingHistory:
             case "alert.acknowledged":
                 self._acknowledge(str(payload.get("by", ACKNOWLEDGER)), fact)
             case "incident.released" if fact.actor != PAGER:
-                self.responsibility.release(fact.actor)
-                self.restarted = fact.sequence
+                self._withdraw(fact)
             case "incident.released" if "setback" in payload:
                 self._note_setback(fact)
             case "incident.released" if "expired" in payload:
@@ -358,6 +359,12 @@ class PagingHistory:
             return
         self.revived, self._is_setback_unanswered = [], False
         self._add_acknowledgement(Acknowledgement(by, seen, fact.at, read_recorded_silences(fact), scope))
+
+    def _withdraw(self, fact: PagingEvent) -> None:
+        self.responsibility.release(fact.actor)
+        self.restarted = fact.sequence
+        if not read_coded_reason(fact.kind, fact.payload).via_pagerduty:
+            self.withdrawn = fact.sequence
 
     def _note_setback(self, fact: PagingEvent) -> None:
         """End all acknowledgements, and have each route start again at its first step."""

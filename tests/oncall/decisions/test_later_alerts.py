@@ -297,3 +297,17 @@ async def test_a_page_that_waits_for_a_channel_is_not_lost_behind_a_newer_one(tm
         message = last_message(shop, "ana")
         assert "Errors" in message.subject + message.note
         assert "Locks" in message.subject + message.note
+
+
+@pytest.mark.parametrize("is_snoozed", [False, True])
+async def test_a_route_to_pagerduty_pages_again_after_an_acknowledgement_is_withdrawn(tmp_path, is_snoozed):
+    routes = 'channels.pager = "pagerduty://key@api"\nroutes = [{ notify = "pager" }]'
+    async with team(tmp_path, routes) as shop:
+        await acknowledged(shop)
+        if is_snoozed:
+            await shop.pause("Errors", "snooze", "ana", 10)
+        sent = await shop.release("Errors", "ana")
+        assert bool(sent) != is_snoozed
+        sent += await shop.wait(3600)
+        assert (len(sent), "pagerduty: Paging again" in sent) == (2, True)
+        assert not last_message(shop, "pagerduty").ending
