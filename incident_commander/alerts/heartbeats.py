@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Literal
 from urllib.parse import unquote_plus
 
-from incident_commander.core.alert import INTEGRATION_ANNOTATION, Alert
+from incident_commander.core.alert import INTEGRATION_ANNOTATION, LAST_HEARTBEAT, Alert
 from incident_commander.core.base import Value
 from incident_commander.core.files.toml import load_toml
 from incident_commander.core.store import Heartbeat, Unit
@@ -156,6 +156,7 @@ def _build_stopped_alert(heartbeat: Heartbeat, now: datetime) -> Alert:
             "labels": labels,
             "annotations": {
                 "summary": summary,
+                LAST_HEARTBEAT: heartbeat.last_at.isoformat(timespec="seconds"),
                 "description": (
                     "Prometheus, Alertmanager or the connection may be down, so other alerts may be missing."
                 ),

@@ -31,6 +31,9 @@ DECLARED_BY = "declared_by"
 DECLARED_ONLY_FOR = "declared_only_for"
 """The annotation with the service of a declaration, if the role of the person who made it is limited."""
 
+LAST_HEARTBEAT = "last_heartbeat"
+"""The annotation of an alert about a heartbeat that has stopped, with the time at which that last arrived."""
+
 INTEGRATION_ANNOTATION = "oncall_integration"
 """The annotation with the imported integration at whose URL an alert arrived. No payload can set it."""
 INTEGRATION_GROUP = "oncall_group"

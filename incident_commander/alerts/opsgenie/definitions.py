@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 from pydantic.alias_generators import to_camel
 
-from incident_commander.core.alert import Alert
+from incident_commander.core.alert import LAST_HEARTBEAT, Alert
 from incident_commander.core.base import Digest, Fingerprint, JsonObject
 from incident_commander.core.store import Heartbeat
 
@@ -73,6 +73,7 @@ def build_missed_ping_alert(heartbeat: Heartbeat, now: datetime) -> Alert:
     annotations = {name: text for name, text in heartbeat.alert.annotations.items() if name != DEFINITION}
     silence = f"No ping has been received since {heartbeat.last_at:%d %b %Y, %H:%M} UTC."
     annotations["description"] = f"{silence} {annotations.get('description', '')}".strip()
+    annotations[LAST_HEARTBEAT] = heartbeat.last_at.isoformat(timespec="seconds")
     return heartbeat.alert.updated({"annotations": annotations, "starts_at": now, "received_at": now})
 
 

@@ -9,7 +9,7 @@ from typing import NamedTuple, cast
 from incident_commander.alerts.heartbeats import has_test_labels
 from incident_commander.alerts.naming.identity import identify_from_labels
 from incident_commander.alerts.naming.stages import list_environment_names
-from incident_commander.core.alert import DECLARED_BY, DECLARED_SOURCE, REPLACED_SERVICE, Severity
+from incident_commander.core.alert import DECLARED_BY, DECLARED_SOURCE, LAST_HEARTBEAT, REPLACED_SERVICE, Severity
 from incident_commander.core.base import JsonObject
 from incident_commander.core.privacy.masking import ORIGINALS
 from incident_commander.core.utilities.grouping import group_by
@@ -60,6 +60,11 @@ class Condition(NamedTuple):
     def is_declared(self) -> bool:
         """Whether the alerts are people's declarations."""
         return self.is_requested and DECLARED_BY in self.labels.annotations
+
+    @property
+    def is_missed_heartbeat(self) -> bool:
+        """Whether the alerts report that a heartbeat has stopped. Such an alert is never repeated."""
+        return LAST_HEARTBEAT in self.labels.annotations
 
     @property
     def original_service(self) -> str:

@@ -10,7 +10,7 @@ from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.notification import Escalation, IncidentEscalations, NotifiedState, QueuedPage
 
 from ..routes.routing import Chain, Routing, list_first_channels
-from ..steps.holds import StepHold, find_step_hold, remove_step_holds
+from ..steps.holds import StepHold, find_step_hold, remove_alert_thresholds, remove_step_holds
 from ..steps.receipts import AlertReceipts, list_receipt_times
 from ..steps.reminders import REMINDER, build_reminder_chain
 from ..steps.turns import TurnTaking
@@ -214,7 +214,10 @@ def _chain_of(
     receipts = select_route_receipts(history, routing, routed.route.key, now)
     began_at = min([routed.lead.began_at, *(own.first_at for own in receipts.values() if own.first_at)])
     times = list_receipt_times(receipts)
-    chain = replace(chain, options=routed.route.step_options, alert_times=times, began_at=began_at)
+    options = routed.route.step_options
+    if any(episode.condition.is_missed_heartbeat for episode in routed.active):
+        options = remove_alert_thresholds(options)
+    chain = replace(chain, options=options, alert_times=times, began_at=began_at)
     if routed.is_urgent and (running is not None or not plan.paged_alerts.keys().isdisjoint(receipts)):
         # An outage that has paged somebody must not go quiet again, even if its route or its incident has changed.
         chain = remove_step_holds(chain, range(chain.first_index + 1))

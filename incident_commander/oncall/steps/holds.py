@@ -53,6 +53,11 @@ def remove_step_holds(chain: Chain, indexes: Collection[int]) -> Chain:
     return replace(chain, options=tuple(options))
 
 
+def remove_alert_thresholds(steps: Sequence[StepOptions]) -> tuple[StepOptions, ...]:
+    """Return options with which no step waits for more alerts. Their other waits still apply."""
+    return tuple(options.updated({"min_alerts": 1, "min_alerts_within_minutes": None}) for options in steps)
+
+
 def find_start_of_hours(hours: Sequence[WeeklyHours], at: datetime) -> datetime:
     """Return the first moment from `at` on that is within any of these hours."""
     starts: list[datetime] = []

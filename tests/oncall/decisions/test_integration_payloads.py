@@ -1,5 +1,6 @@
 """Each payload that is sent to a Grafana OnCall URL is routed and counted, even if its alert already fires."""
 
+from datetime import timedelta
 from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
@@ -10,7 +11,13 @@ from fastapi import FastAPI
 from incident_commander.alerts.grafana_oncall.integrations import Integration
 from incident_commander.alerts.grafana_oncall.payloads import parse_integration_payload
 from incident_commander.alerts.grafana_oncall.rerouting import split_alerts_by_route
+from incident_commander.alerts.opsgenie.definitions import (
+    Definition,
+    build_missed_ping_alert,
+    build_stored_heartbeat_alert,
+)
 from incident_commander.core.access.rights import Rights
+from incident_commander.core.store import Heartbeat
 from incident_commander.oncall.matching import RouteCriteria
 from incident_commander.web.api.incidents.routes import build_incidents_router
 
@@ -103,3 +110,14 @@ async def test_the_api_lists_the_step_that_holds_an_alert(tmp_path):
             answer = await client.get(f"/api/incidents/{incident}")
     description = "Step 1 (ana) is held until there are 3 alerts within 10 min."
     assert answer.json()["held_steps"] == [{"step": 1, "until": None, "description": description}]
+
+
+@pytest.mark.parametrize("step", [1, 2])
+async def test_a_missed_heartbeat_does_not_wait_for_more_alerts(tmp_path, step):
+    routes = f'routes = [{{ notify = "ana", then = "ben", steps = [{{ number = {step}, min_alerts = 3 }}] }}]'
+    async with team(tmp_path, routes) as shop:
+        definition = Definition(name="Backup", interval=1)
+        alert = build_stored_heartbeat_alert(definition, "0" * 64, shop.now)
+        heartbeat = Heartbeat(alert, 1, shop.now, shop.now, timedelta(), missing=False)
+        assert not (await shop.intake.accept([build_missed_ping_alert(heartbeat, shop.now)])).failed
+        assert list_people(await shop.settle() + await shop.wait(700)) == ["ana", "ben"]

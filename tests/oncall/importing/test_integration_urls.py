@@ -117,7 +117,6 @@ async def test_the_report_is_true_of_odd_chains_and_guesses_from_recent_alerts(t
         "Broken, step 1: ",
         "is missing or has nobody to page. This route pages ana",
         "is above 3, so the step waits for 4 alerts here.",
-        "a missed heartbeat alone would page nobody.",
         "A wait before the first notification was left out for ana",
         "Heartbeat URLs: 1",
     ):

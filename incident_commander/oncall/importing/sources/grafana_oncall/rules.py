@@ -32,7 +32,6 @@ def convert_grafana_routes(
             rules += _rules(
                 integration, imported.get(integration.id), own, empty_chains, findings, is_alone=len(senders) == 1
             )
-            findings += _report_held_heartbeat(integration, own, escalations)
         elif any(each.escalation_chain_id for each in own):
             problem = "The routes for direct paging were not imported."
             advice = "To page somebody manually, select “Declare an incident” or “Add a responder”."
@@ -111,19 +110,6 @@ def _convert_expression(integration: shapes.GrafanaIntegration, route: shapes.Gr
     if route.routing_type == "jinja2":
         return parse_routing_template(route.routing_regex, integration.type)
     return parse_routing_regex(route.routing_regex)
-
-
-def _report_held_heartbeat(
-    integration: shapes.GrafanaIntegration,
-    routes: Sequence[shapes.GrafanaRoute],
-    escalations: Sequence[model.ImportedEscalation],
-) -> Iterator[model.ImportFinding]:
-    defaults = {route.escalation_chain_id for route in routes if route.is_the_last_route}
-    first_steps = (chain.steps[0] for chain in escalations if chain.id in defaults and chain.steps)
-    if integration.link and any(step.threshold for step in first_steps):
-        problem = "Its default route waits for several alerts, so a missed heartbeat alone would page nobody."
-        advice = 'If it sends heartbeats, add an earlier route with the matcher opsgenie:alias=~"heartbeat:.*".'
-        yield _finding(integration, problem, advice)
 
 
 def _report_caveat(name: str, expression: RouteExpression) -> Iterator[model.ImportFinding]:
