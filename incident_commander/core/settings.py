@@ -510,7 +510,8 @@ class Settings(BaseSettings):
     ai_budget_day_tokens: int = Field(
         default=2_000_000,
         ge=0,
-        description="The maximum number of tokens to use in a day (UTC). It applies if the model's price is not known.",
+        description="The maximum number of tokens to use in a day (UTC). It applies if the model's price is not known. "
+        "Half is reserved for critical and high incidents.",
     )
     ai_text_in_messages: bool = Field(
         default=False,
@@ -533,7 +534,10 @@ class Settings(BaseSettings):
         default=Decimal("0.50"), ge=0, description="The maximum cost of model calls for one incident, in USD."
     )
     ai_budget_day_usd: Decimal = Field(
-        default=Decimal(10), ge=0, description="The maximum cost of model calls in a day (UTC), in USD."
+        default=Decimal(10),
+        ge=0,
+        description="The maximum cost of model calls in a day (UTC), in USD. Half is reserved for critical and high "
+        "incidents.",
     )
     ai_investigation_tokens: int = Field(
         default=300_000,

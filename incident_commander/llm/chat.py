@@ -163,8 +163,8 @@ class MeteredChat:
         conversation = compute_cache_key(asked.incident_id, request.system, request.tools, messages[0]["content"][0])
         if any("toolResult" in block for block in messages[-1]["content"]):
             request = replace(request, counted_tokens=self._counted.get(f"{conversation} {len(messages) - 2}") or 0)
-        left_usd = await self._budget.left(asked.incident_id)
-        funds = Funds(left_usd, await self._budget.tokens_left(), await self._provider.price(request.task))
+        left_usd = await self._budget.left(asked)
+        funds = Funds(left_usd, await self._budget.tokens_left(asked), await self._provider.price(request.task))
         candidates = await self._provider.turn(_within(funds, request), left_usd)
         answered = await self._reasoner.ask(request.task, asked, candidates, fall_back_to(ChatTurn()), retry_policy)
         usage = answered.used[-1]

@@ -83,7 +83,7 @@ class ModelTasks:
             "draft",
             build_prompt("draft", told),
             lambda text: _draft(text, told),
-            await self._budget.left(asked.incident_id),
+            await self._budget.left(asked),
         )
         return await self._reasoner.ask("draft", asked, candidates, local)
 
@@ -94,7 +94,7 @@ class ModelTasks:
 
         if self._converse is None:
             return await self._reasoner.ask(task, asked, (), fall_back_to(fallback))
-        left = await self._budget.left(asked.incident_id)
+        left = await self._budget.left(asked)
         candidates = await self._converse.in_form(task, about(task, situation), form, read, left)
         return await self._reasoner.ask(task, asked, candidates, fall_back_to(fallback))
 

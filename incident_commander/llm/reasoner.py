@@ -118,7 +118,7 @@ class CandidateCall[T]:
 class UsageRecorder(Protocol):
     """Stores the usage of each call."""
 
-    async def record(self, usage: Usage) -> None: ...
+    async def record(self, usage: Usage, *, is_urgent: bool = False) -> None: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -246,7 +246,7 @@ class Reasoner:
         if self._is_disconnected:
             return _Failed("An admin has disconnected or replaced this model.", down=None)
         try:
-            async with self._budget.reserve(question.asked.incident_id, candidate.max_cost, candidate.max_total_tokens):
+            async with self._budget.reserve(question.asked, candidate.max_cost, candidate.max_total_tokens):
                 if breaker is not None:
                     breaker.enter()
                 return await self._call(question, candidate, used, None)
@@ -295,7 +295,7 @@ class Reasoner:
         )
         used.append(usage)
         self._latencies.add(usage)
-        await self._recorder.record(usage)
+        await self._recorder.record(usage, is_urgent=question.asked.is_urgent)
         return outcome
 
 

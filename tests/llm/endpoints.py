@@ -9,7 +9,7 @@ from incident_commander.server.connections import create_ai_services
 
 from .model_server import ModelServer
 
-ASKED = Asked(agent="diagnosis", incident_id="inc-1")
+ASKED = Asked(agent="diagnosis", incident_id="inc-1", is_urgent=True)
 TOOLS = [
     {"name": name, "description": "A tool.", "inputSchema": {"json": {"type": "object", "properties": {}}}}
     for name in (ANSWER, "search_logs")

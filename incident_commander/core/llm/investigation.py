@@ -177,6 +177,7 @@ class ModelInvestigation(Value):
         continues: The number of the investigation whose conversation this one continues, or None if it began anew.
         explains: The services whose alerts fit the conclusion. An alert of another service continues the conversation.
         ended: A sentence that explains why the investigation ended. Empty while it is running.
+        was_urgent: Whether it could use the half of the daily budget that is reserved for urgent incidents.
     """
 
     number: int = 1
@@ -190,6 +191,7 @@ class ModelInvestigation(Value):
     possible_fixes: tuple[Action, ...] = Field(default=(), exclude_if=lambda actions: not actions)
     continues: int | None = Field(default=None, exclude_if=lambda number: number is None)
     explains: tuple[ServiceName, ...] = Field(default=(), exclude_if=lambda services: not services)
+    was_urgent: bool = Field(default=True, exclude_if=bool)
 
     @property
     def faults(self) -> tuple[SuggestedCause, ...]:

@@ -2,13 +2,14 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, Self
 
 from pydantic import Field
 
-from ..alert import Severity
+from ..alert import URGENT, Severity
 from ..base import IncidentId, ServiceName, UtcDatetime, Value
 from ..diagnosis.findings import FaultKind
+from ..incident import Incident
 from ..privacy.redaction import TextWithoutSecrets
 from ..provenance import Provenance
 from .usage import ReasoningTask, Usage
@@ -58,11 +59,19 @@ class Asked:
     Attributes:
         incident_id: The incident, or None if the question is not about an incident.
         practice: Whether this is a demo incident. The outcomes of demo incidents are stored separately.
+        is_urgent: Whether the call may use the half of the daily budget that is reserved for urgent incidents.
     """
 
     agent: str
     incident_id: IncidentId | None = None
     practice: bool = False
+    is_urgent: bool = False
+
+    @classmethod
+    def about(cls, agent: str, incident: Incident) -> Self:
+        """Return the caller for an incident. A demo, a self-test or the fix of a risk is never urgent."""
+        is_urgent = incident.traits.may_use_models and incident.severity in URGENT
+        return cls(agent, incident.id, practice=incident.traits.simulated, is_urgent=is_urgent)
 
 
 @dataclass(frozen=True, slots=True)

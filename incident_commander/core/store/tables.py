@@ -16,6 +16,7 @@ from sqlalchemy import (
     String,
     Text,
     UniqueConstraint,
+    false,
     text,
 )
 from sqlalchemy.types import TypeDecorator
@@ -309,6 +310,7 @@ class UsageRow(SQLModel, table=True):
     at: datetime = Field(sa_column=Column(UtcTime, nullable=False))
     cost_pico_usd: int | None = Field(default=None, sa_column=Column(BigInteger, nullable=True))
     document: str = Field(sa_column=Column(Text, nullable=False))
+    is_urgent: bool = Field(default=False, sa_column_kwargs={"server_default": false()})
 
 
 class OutcomeRow(SQLModel, table=True):

@@ -84,7 +84,7 @@ class AiAdvisor:
     @_catching_errors
     async def on_severity(self, case: Case, seen: Sequence[Evidence]) -> AiAnswers:
         """Ask the AI services how severe the incident is. This is called after detection."""
-        asked_by = _for("detection", case.incident)
+        asked_by = Asked.about("detection", case.incident)
         _, situation, screened = await self._screened(asked_by, case, situation_of(case, None, seen))
         said = await self._ai_services.opinions.classify(asked_by, situation)
         return screened.with_(AiAnswers(severity=said.value, usage=said.used))
@@ -95,7 +95,7 @@ class AiAdvisor:
 
         This is called after the built-in checks have made their diagnosis.
         """
-        asked_by = _for("diagnosis", case.incident)
+        asked_by = Asked.about("diagnosis", case.incident)
         shown, situation, screened = await self._screened(asked_by, case, situation_of(case, found, seen))
         # Each separately: if one fails, the answers of the others are still used and none is left running.
         said = await asyncio.gather(
@@ -108,7 +108,7 @@ class AiAdvisor:
     @_catching_errors
     async def on_kind(self, case: Case, found: Diagnosis | None, seen: Sequence[Evidence]) -> AiAnswers:
         """Ask which known pattern the incident matches."""
-        asked_by = _for("prediction", case.incident)
+        asked_by = Asked.about("prediction", case.incident)
         _, situation, screened = await self._screened(asked_by, case, situation_of(case, found, seen))
         said = await self._ai_services.opinions.match(asked_by, situation)
         return screened.with_(AiAnswers(pattern=said.value, usage=said.used))
@@ -116,7 +116,7 @@ class AiAdvisor:
     @_catching_errors
     async def on_remedies(self, case: Case, found: Diagnosis | None, seen: Sequence[Evidence]) -> AiAnswers:
         """Ask what the organisation's documents say about fixing this kind of incident."""
-        asked_by = _for("resolution", case.incident)
+        asked_by = Asked.about("resolution", case.incident)
         _, situation, screened = await self._screened(asked_by, case, situation_of(case, found, seen))
         lead = found.hypotheses[0] if found and found.hypotheses else None
         said = await self._ai_services.organisation.ask(asked_by, _guidance_question(lead, situation))
@@ -130,7 +130,7 @@ class AiAdvisor:
 
         The result contains no draft if no model wrote one, or if the guardrail blocked it.
         """
-        asked_by = _for("communication", incident)
+        asked_by = Asked.about("communication", incident)
         wanted = "A short paragraph for people who were not there: what happened, why, and how it ended."
         facts = {"subject": update.subject, "facts": update.body}
         said = await self._ai_services.opinions.draft(asked_by, wanted, facts, update.body)
@@ -145,7 +145,7 @@ class AiAdvisor:
     @_catching_errors
     async def on_end(self, incident: Incident, outcome: Outcome) -> AiAnswers:
         """Store how the incident ended in the AI service's memory."""
-        said = await self._ai_services.memory.remember(_for("memory", incident), outcome)
+        said = await self._ai_services.memory.remember(Asked.about("memory", incident), outcome)
         return AiAnswers(remembered=said.value.where, trace=said.value.trace, usage=said.used)
 
     async def _screened(self, asked_by: Asked, case: Case, situation: Situation) -> tuple[Case, Situation, AiAnswers]:
@@ -166,13 +166,13 @@ class AiAdvisor:
     @_catching_errors
     async def _organisation_knowledge(self, case: Case, situation: Situation) -> AiAnswers:
         """Return what the organisation's documents say about such incidents."""
-        said = await self._ai_services.organisation.ask(_for("diagnosis", case.incident), _question(situation))
+        said = await self._ai_services.organisation.ask(Asked.about("diagnosis", case.incident), _question(situation))
         return AiAnswers(knowledge=_drop_unrelated_passages(said.value, case, situation), usage=said.used)
 
     @_catching_errors
     async def _analysed(self, case: Case, situation: Situation) -> AiAnswers:
         """Return the causes that a model suspects, checked against the observations."""
-        asked_by = _for("diagnosis", case.incident)
+        asked_by = Asked.about("diagnosis", case.incident)
         said = await self._ai_services.opinions.analyse(asked_by, situation)
         if _is_local(said) or not said.value.suspicions:
             return AiAnswers(analysis=said.value, usage=said.used)
@@ -187,7 +187,7 @@ class AiAdvisor:
     @_catching_errors
     async def _similar(self, case: Case, situation: Situation) -> AiAnswers:
         """Return the relevant passages from documents and memory, the most similar first."""
-        asked_by, looked_for = _for("diagnosis", case.incident), _question(situation)
+        asked_by, looked_for = Asked.about("diagnosis", case.incident), _question(situation)
         service = situation.services[0] if situation.services else ServiceName("unknown-service")
         written, remembered = await asyncio.gather(
             self._ai_services.retriever.retrieve(asked_by, looked_for, SIMILAR),
@@ -238,10 +238,6 @@ def situation_of(case: Case, found: Diagnosis | None, seen: Sequence[Evidence]) 
             for each in suspected[:3]
         ),
     )
-
-
-def _for(agent: str, incident: Incident) -> Asked:
-    return Asked(agent, incident.id, practice=incident.traits.simulated)
 
 
 def _is_local(said: MeteredAnswer[Analysis] | MeteredAnswer[Draft]) -> bool:

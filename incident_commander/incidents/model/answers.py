@@ -82,7 +82,9 @@ class ModelAnswers:
 
     async def _answer(self, record: IncidentRecord, inquiry: Inquiry, show: Callable[[ModelReply], None]) -> ModelReply:
         incident, investigator = record.incident, self._investigations.investigator
-        asked = Asked("communication", incident.id, practice=incident.traits.simulated)
+        asked = Asked.about("communication", incident)
+        if incident.ended_at is not None:  # A question about a past outage can wait.
+            asked = replace(asked, is_urgent=False)
         answerer = Answerer(investigator.chat, self._investigations.guard)
         problems: list[str] = []
         async with contextlib.AsyncExitStack() as stack:

@@ -3,11 +3,12 @@
 from collections.abc import Iterator
 from itertools import pairwise
 
+from incident_commander.core.alert import URGENT
 from incident_commander.core.base import ServiceName
 from incident_commander.core.event import Event
 from incident_commander.core.fixes.approval_options import find_agents_option
 from incident_commander.core.fixes.attempts import list_attempts
-from incident_commander.core.incident import TEST_SOURCE
+from incident_commander.core.incident import TEST_SOURCE, Incident
 from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.telemetry import Observations
@@ -33,6 +34,10 @@ def is_wanted(record: IncidentRecord) -> bool:
     last_start, opened = _sequence(record.latest("model.started")), _sequence(record.reopened)
     if _is_requested(record, last_start):
         return True
+    if is_investigated_on_request(record.incident):
+        return _has_unfinished_request(record, last_start)
+    if last_start > opened and _has_become_urgent(record):
+        return True
     if _automatic_since(record, 0) >= MAX_AUTOMATIC:
         # A person's order cannot start a loop, so the model may always react to its failure.
         return _sequence(record.latest("order.accepted")) > last_start and any(_failed_fixes(record, last_start))
@@ -48,6 +53,18 @@ def is_wanted(record: IncidentRecord) -> bool:
     return is_open_question and _automatic_since(record, opened) < MAX_AUTOMATIC_WHILE_UNDECIDED
 
 
+def is_investigated_on_request(incident: Incident) -> bool:
+    """Return whether models are asked about an incident only if a person wants it, because it may be noise."""
+    return incident.severity == "low" and incident.traits.followed_up
+
+
+def awaits_request(record: IncidentRecord) -> bool:
+    """Return whether an incident is investigated only on request, and nobody has asked since it last opened."""
+    opened = _sequence(record.reopened)
+    is_requested = any(request > opened for request in _requests_by_people(record))
+    return is_investigated_on_request(record.incident) and not is_requested
+
+
 def find_investigation_to_resume(record: IncidentRecord) -> ModelInvestigation | None:
     """Return the current investigation if it proposes no fix, and the telemetry has been read again since.
 
@@ -55,6 +72,8 @@ def find_investigation_to_resume(record: IncidentRecord) -> ModelInvestigation |
     """
     standing = record.standing_investigation
     if standing is None or not standing.confident_faults or (standing.fix and not standing.fix.withheld):
+        return None
+    if is_investigated_on_request(record.incident):
         return None
     is_read_again = _sequence(record.latest("diagnosis.made")) > _sequence(record.latest("model.started"))
     may_continue = not _is_fixing(record) and _automatic_since(record, 0) < MAX_AUTOMATIC
@@ -109,6 +128,22 @@ def _is_requested(record: IncidentRecord, last_start: int) -> bool:
     last_diagnosis = _sequence(record.latest("diagnosis.made"))
     agents_wait = find_agents_option(record) is not None
     return any(each > last_start and (agents_wait or each < last_diagnosis) for each in _requests_by_people(record))
+
+
+def _has_unfinished_request(record: IncidentRecord, last_start: int) -> bool:
+    """Return whether the investigation that a person asked for was interrupted, or was followed by a failed fix."""
+    if awaits_request(record) or last_start <= _sequence(record.reopened):
+        return False
+    was_interrupted = _sequence(record.latest("model.finished")) < last_start
+    return (was_interrupted or any(_failed_fixes(record, last_start))) and _automatic_since(record, 0) < MAX_AUTOMATIC
+
+
+def _has_become_urgent(record: IncidentRecord) -> bool:
+    """Return whether the last investigation found no answer without the reserved budget, which is now available."""
+    if record.incident.severity not in URGENT or not record.model_investigations:
+        return False
+    last = record.model_investigations[-1]
+    return not (last.was_urgent or last.is_decided)
 
 
 def _automatic_since(record: IncidentRecord, sequence: int) -> int:

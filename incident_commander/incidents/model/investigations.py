@@ -100,7 +100,7 @@ class ModelInvestigations:
 
         from .tools import build_case_overview, build_incident_tools
 
-        asked = Asked("diagnosis", record.incident.id, practice=record.incident.traits.simulated)
+        asked = Asked.about("diagnosis", record.incident)
         guard_usage: list[Usage] = []
         case = await screen_case(self.guard, asked, case, guard_usage)
         overview = (await self.analysts.examine(build_case_overview, case)).value
@@ -111,6 +111,7 @@ class ModelInvestigations:
             started_at=case.now,
             leading=tuple(dict.fromkeys(each.service for each in found.hypotheses))[:_MAX_LEADING_SUSPECTS],
             continues=earlier[-1].number if earlier else None,
+            was_urgent=asked.is_urgent,
         )
         has_read_diffs = any(step.may_quote_diffs for each in earlier for step in each.steps)
         may_quote_diffs = has_read_diffs or any(host.has_diffs for host in case.observations.hosts)

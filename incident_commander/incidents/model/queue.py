@@ -9,6 +9,7 @@ from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.base import IncidentId
 from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.store.repositories.backlog import ChangedIncident
 from incident_commander.fixes.agents.case import Case
 
 from ..stage_context import load_record
@@ -35,7 +36,7 @@ class ModelQueue:
     async def run(self, is_connected: Callable[[], bool]) -> None:
         """Investigate the incidents that are due, until cancelled or until the model is no longer connected."""
         changed: set[IncidentId] = set()
-        seen: dict[IncidentId, int] = {}
+        seen: dict[IncidentId, ChangedIncident] = {}
         unsubscribe = self._database.subscribe(changed.update)
         try:
             async with self._database.read() as unit:
@@ -49,18 +50,18 @@ class ModelQueue:
         finally:
             unsubscribe()
 
-    async def _take_next(self, changed: set[IncidentId], seen: dict[IncidentId, int]) -> None:
-        """Investigate the most urgent incident. `seen` maps each incident to the last change that was considered."""
+    async def _take_next(self, changed: set[IncidentId], seen: dict[IncidentId, ChangedIncident]) -> None:
+        """Investigate the most urgent incident. `seen` maps each incident to its state when last considered."""
         incidents = changed.copy()
         changed.clear()
         async with self._database.read() as unit:
             diagnosed = await unit.backlog.changed_since_model(incidents)
         for gone in incidents.difference(each.id for each in diagnosed):
             seen.pop(gone, None)
-        due = [each for each in diagnosed if seen.get(each.id) != each.sequence]
+        due = [each for each in diagnosed if seen.get(each.id) != each]
         changed.update(each.id for each in due)
         for each in sorted(due, key=lambda each: (SEVERITIES.index(each.severity), -each.sequence)):
-            seen[each.id] = each.sequence
+            seen[each.id] = each
             try:
                 if await self._investigate(each.id):
                     return

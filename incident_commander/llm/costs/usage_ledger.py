@@ -21,10 +21,10 @@ class UsageLedger:
     def __init__(self, database: Database) -> None:
         self._database = database
 
-    async def record(self, usage: Usage) -> None:
+    async def record(self, usage: Usage, *, is_urgent: bool = False) -> None:
         """Record a call. The record is durable when this method returns."""
         async with self._database.write() as unit:
-            await unit.usage.add(usage)
+            await unit.usage.add(usage, is_urgent=is_urgent)
 
     async def latest(self, limit: int) -> tuple[Usage, ...]:
         """Return at most `limit` calls, newest first."""
@@ -36,14 +36,14 @@ class UsageLedger:
         async with self._database.read() as unit:
             return await unit.usage.spent(incident_id=incident_id)
 
-    async def since(self, moment: datetime) -> Decimal:
+    async def since(self, moment: datetime, *, without_urgent: bool = False) -> Decimal:
         """Return the USD spent since the given time."""
         async with self._database.read() as unit:
-            return await unit.usage.spent(since=moment)
+            return await unit.usage.spent(since=moment, without_urgent=without_urgent)
 
-    async def unpriced_tokens(self, since: datetime) -> int:
+    async def unpriced_tokens(self, since: datetime, *, without_urgent: bool = False) -> int:
         """Return the number of tokens used since the given time by language models that have no known price."""
         async with self._database.read() as unit:
-            calls = await unit.usage.unpriced(since)
+            calls = await unit.usage.unpriced(since, without_urgent=without_urgent)
         answered = (each for each in calls if each.service in _MODELS and each.provenance.available)
         return sum((each.input_tokens or 0) + (each.output_tokens or 0) or UNCOUNTED_TOKENS for each in answered)

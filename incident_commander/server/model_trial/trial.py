@@ -156,7 +156,7 @@ class ModelTrial:
             await database.close()
 
     async def _investigate(self, services: AiServices | None, case: Case, found: Diagnosis) -> ModelInvestigation:
-        asked, live = Asked("diagnosis", case.incident.id), services.investigator if services else None
+        asked, live = Asked.about("diagnosis", case.incident), services.investigator if services else None
         chat = RecordedChat(self.answers, live.chat if live else None)
         investigator, missing = live or Investigator(chat), self.answers.missing
 

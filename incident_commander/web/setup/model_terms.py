@@ -93,7 +93,8 @@ def describe_token_needs(settings: Settings) -> str:
         f"In our benchmark, an investigation used {MEDIAN_TOKENS:,} tokens (median) and at most {MAX_TOKENS_USED:,}, "
         "not counting thinking tokens. Your provider may count up to 50% more. An incident can need several "
         f"investigations. The budgets are {incident} for an incident and {day} a day, or "
-        f"{settings.ai_budget_day_tokens:,} tokens a day if the price is not known."
+        f"{settings.ai_budget_day_tokens:,} tokens a day if the price is not known. Half of the daily budget is "
+        "reserved for critical and high incidents."
     )
 
 

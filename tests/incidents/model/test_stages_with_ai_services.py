@@ -12,6 +12,7 @@ from incident_commander.core.diagnosis.memory import Cause
 from incident_commander.core.event import Update
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.requests import AiAnswers, Draft
+from incident_commander.core.store.manual_changes import record_manual_change
 from incident_commander.fixes.agents import panel
 from incident_commander.fixes.agents.case import Case
 from incident_commander.incidents.model.advisor import AiAdvisor
@@ -99,3 +100,16 @@ async def test_a_models_suspicions_are_shown_but_change_neither_probabilities_no
     assert advised.diagnosis == alone.diagnosis
     assert None not in without_model
     assert with_model == without_model
+
+
+@pytest.mark.usefixtures("processes")
+@pytest.mark.parametrize(("is_requested", "questions"), [(False, 0), (True, 1)])
+async def test_the_services_are_asked_about_a_low_incident_only_on_request(tmp_path, is_requested, questions):
+    async with scripted_incident(tmp_path) as world:
+        world.advisor = advisor = Told()
+        async with world.database.write() as unit:
+            await unit.incidents.update((await unit.incidents.get(INCIDENT)).updated({"severity": "low"}))
+            if is_requested:
+                await record_manual_change(unit, INCIDENT, "investigation.requested", "Ada", {"reason": "Why?"})
+        await diagnosed(world)
+    assert advisor.times == questions

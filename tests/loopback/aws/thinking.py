@@ -23,7 +23,7 @@ from incident_commander.llm.router import Latencies
 ONCE = AwsCallLimits(connect_seconds=10, read_seconds=20, reads=1, writes=1, threads=64)
 """No call is sent again: the next model is asked instead."""
 INCIDENT = IncidentId("inc-1")
-ASKED = Asked("detection", INCIDENT)
+ASKED = Asked("detection", INCIDENT, is_urgent=True)
 PAYMENT, DATABASE = ServiceName("payment"), ServiceName("orders-db")
 SITUATION = Situation(
     title="HighErrorRate on payment",

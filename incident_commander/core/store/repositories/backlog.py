@@ -7,7 +7,7 @@ from pydantic import BaseModel
 from sqlalchemy import ColumnElement, bindparam, case, func, or_, select
 from sqlmodel import col
 
-from incident_commander.core.alert import Severity
+from incident_commander.core.alert import URGENT, Severity
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import EventKind
 from incident_commander.core.utilities.time_slices import iterate_in_time_slices
@@ -106,7 +106,8 @@ class IncidentBacklog(Repository):
         """Filter the incidents to real, open ones that no model has investigated since they last changed.
 
         A change is a new diagnosis or a new status, as after a failed fix. A new alert or a request leads to a new
-        diagnosis, except while an approval is pending, so only then does it count by itself.
+        diagnosis, except while an approval is pending, so only then does it count by itself. Urgent incidents are
+        always included, because a rise in severity needs no new diagnosis.
         """
         is_waiting = col(IncidentRow.status) == "awaiting_approval"
         changes = (
@@ -117,6 +118,7 @@ class IncidentBacklog(Repository):
         )
         started = _newest("model.started")
         is_due = or_(*(each > started for each in changes), started > _newest("model.finished"))
+        is_due |= col(IncidentRow.severity).in_(URGENT)
         query = select(_ID, col(IncidentRow.severity), *changes).where(
             IS_REAL, col(IncidentRow.ended_at).is_(None), _newest("diagnosis.made") > 0, is_due
         )

@@ -33,7 +33,8 @@ class CountedCall:
 class UsageLog(Repository):
     """Provides access to the recorded calls to AI services within one transaction."""
 
-    async def add(self, usage: Usage) -> None:
+    async def add(self, usage: Usage, *, is_urgent: bool = False) -> None:
+        """Store a call. `is_urgent` says that it may have used the reserved half of the daily budget."""
         usd = usage.cost.usd
         self._session.add(
             UsageRow(
@@ -41,6 +42,7 @@ class UsageLog(Repository):
                 at=usage.at,
                 cost_pico_usd=None if usd is None else int((usd * _PICO).to_integral_value()),
                 document=usage.model_dump_json(),
+                is_urgent=is_urgent,
             )
         )
         await self._session.flush()
@@ -55,9 +57,11 @@ class UsageLog(Repository):
         query = select(col(UsageRow.document)).where(col(UsageRow.at) >= moment)
         return await self._documents(Usage, query.order_by(col(UsageRow.id)))
 
-    async def unpriced(self, since: datetime) -> tuple[Usage, ...]:
+    async def unpriced(self, since: datetime, *, without_urgent: bool = False) -> tuple[Usage, ...]:
         """Return the AI service calls since the given time that have no known cost."""
         query = select(col(UsageRow.document)).where(col(UsageRow.at) >= since, col(UsageRow.cost_pico_usd).is_(None))
+        if without_urgent:
+            query = query.where(~col(UsageRow.is_urgent))
         return await self._documents(Usage, query)
 
     async def latest(self, limit: int) -> tuple[Usage, ...]:
@@ -80,7 +84,9 @@ class UsageLog(Repository):
             for id, document, run in reversed(rows)
         )
 
-    async def spent(self, *, incident_id: IncidentId | None = None, since: datetime | None = None) -> Decimal:
+    async def spent(
+        self, *, incident_id: IncidentId | None = None, since: datetime | None = None, without_urgent: bool = False
+    ) -> Decimal:
         """Return the total cost of AI service calls in USD, exact to 1e-12.
 
         The calls can be filtered by incident and by start time. Calls without a price are not included.
@@ -90,4 +96,6 @@ class UsageLog(Repository):
             query = query.where(col(UsageRow.incident_id) == incident_id)
         if since is not None:
             query = query.where(col(UsageRow.at) >= since)
+        if without_urgent:
+            query = query.where(~col(UsageRow.is_urgent))
         return Decimal((await self._session.execute(query)).scalar_one() or 0) / _PICO

@@ -44,7 +44,7 @@ def render_model_step() -> rx.Component:
     )
     return render_setup_step(
         "ai",
-        "A language model investigates every real incident, explains it, proposes a fix and answers your questions.",
+        "A language model investigates real incidents, explains them, proposes fixes and answers your questions.",
         rx.cond(_VIEW.is_connected, _render_connected_model(), _render_unconnected_model()),
         rx.cond(IS_ADMIN, _render_aws_ai_part()),
         rx.cond(IS_ADMIN & (_VIEW.is_connected | _VIEW.is_saved), buttons),

@@ -9,6 +9,7 @@ from incident_commander.core.llm.usage import Usage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.fault_texts import format_fault_phrase
+from incident_commander.incidents.model.follow_up import awaits_request
 
 from ..local_times import Verbatim
 from ..usage_text import describe_call_cost, describe_token_usage
@@ -27,6 +28,8 @@ _KINDS = {
     "rejected": ("Rejected", "Show the claim"),
 }
 """The label of each kind of step, and the text of the link that expands the step's details."""
+
+ONLY_ON_REQUEST = "A language model investigates a low-severity incident only on request."
 
 
 class ModelStepRow(Value):
@@ -89,6 +92,8 @@ def explain_missing_model_trace(record: IncidentRecord) -> str:
     is_confirmed = record.diagnosis is not None and record.diagnosis.verdict == "confirmed"
     if is_confirmed and not record.incident.traits.followed_up:
         return "The built-in checks confirmed the cause. A model checks a confirmed cause only in a real incident."
+    if awaits_request(record):
+        return ONLY_ON_REQUEST
     return "No model has investigated this incident."
 
 

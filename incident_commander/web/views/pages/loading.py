@@ -180,9 +180,10 @@ class Pages:
             data = replace(data, record=redact_record(data.record, within, is_signed_in=is_signed_in))
             return data.with_summary(None, within) if needs_summary else data
         database, environments = self.operations.database, self.operations.environments
-        return await IncidentData.of_stored(
+        data = await IncidentData.of_stored(
             name, database, environments, within, is_signed_in=is_signed_in, needs_summary=needs_summary
         )
+        return replace(data, has_model=self.operations.conversations.model is not None)
 
     async def real_incidents(self, *, only_public: bool) -> list[IncidentSummaryRow]:
         """Return the newest real incidents of each group, for /transparency."""

@@ -27,7 +27,7 @@ from ..thinking import DATABASE, INCIDENT, SITUATION, Thinking, thinking
 pytestmark = pytest.mark.loopback
 SONNET, HAIKU = "claude-sonnet", "claude-haiku"
 CALL = "bedrock-runtime:Converse"
-ASKED = Asked("diagnosis", INCIDENT)
+ASKED = Asked("diagnosis", INCIDENT, is_urgent=True)
 LINE = "connections 100 of 100"
 CLAIM = {"component": DATABASE, "explanation": "The pool is full.", "kind": "connection_pool_exhaustion"}
 FOUND = answer("cause", LINE, **CLAIM).input

@@ -22,7 +22,16 @@ from .ask import render_ask_panel
 from .firing import render_firing_alerts
 from .fix_card import render_fix_card
 from .learning import render_cause_controls
-from .people import IS_MERGED, IS_REAL, IS_STORED, MAY_RESPOND, add_note, render_icon_label, render_update_button
+from .people import (
+    IS_MERGED,
+    IS_REAL,
+    IS_STORED,
+    MAY_RESPOND,
+    add_note,
+    render_command_button,
+    render_icon_label,
+    render_update_button,
+)
 from .responders import VIEWER_IS_ASKED, render_responders_panel
 
 
@@ -64,11 +73,17 @@ def _render_cause() -> rx.Component:
             cause.missing != "", render_expandable("Some data is missing", rx.el.p(cause.missing), id="missing-data")
         ),
         render_cause_controls(),
+        rx.cond(overview.model_offer != "", _render_model_offer()),
         id="cause",
         class_name="panel",
         aria_label="Cause",
         data_certainty=cause.certainty,
     )
+
+
+def _render_model_offer() -> rx.Component:
+    request = render_command_button(render_icon_label("refresh-cw", "Investigate with the model"), "investigate")
+    return rx.el.div(render_muted_text(LiveState.overview.model_offer), rx.cond(MAY_RESPOND, request), id="model-offer")
 
 
 def _render_held_step(sentence: str) -> rx.Component:

@@ -43,6 +43,7 @@ class IncidentData:
         summary: The items of the Investigate tab that the viewer may read. It is None if they were not loaded.
         access: The access for which the summary was filtered.
         has_expired_summary: Whether the stored summary was deleted because of its age.
+        has_model: Whether a language model is connected.
     """
 
     name: str
@@ -56,6 +57,7 @@ class IncidentData:
     summary: TelemetrySummary | None = None
     access: TelemetryAccess = FULL_ACCESS
     has_expired_summary: bool = False
+    has_model: bool = False
 
     @property
     def is_blind(self) -> bool:

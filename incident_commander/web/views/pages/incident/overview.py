@@ -14,6 +14,7 @@ from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import list_opinion_notes
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
 from incident_commander.core.times import compute_incident_times
+from incident_commander.incidents.model.follow_up import awaits_request
 from incident_commander.oncall.incident_text import describe_assignment
 from incident_commander.web.views.incident.alerts import (
     LinkRow,
@@ -23,6 +24,7 @@ from incident_commander.web.views.incident.alerts import (
 )
 from incident_commander.web.views.incident.learning import ConfirmButton, build_cause_label_view
 from incident_commander.web.views.local_times import BY_MODEL, VERBATIM, Verbatim, localise_model_text_times
+from incident_commander.web.views.model.trace import ONLY_ON_REQUEST
 
 from .data import IncidentData
 from .responders import list_briefings
@@ -65,6 +67,7 @@ class IncidentOverview(Value):
         declarations: Each person who declared the incident, with what they wrote, and the last handover's message.
         note: The newest note that is not an update, with its author.
         links: The alerts' runbook and dashboards.
+        model_offer: Why the connected model has not investigated the incident, if a person can ask it to.
     """
 
     cause: CauseHeadline = CauseHeadline()
@@ -76,6 +79,7 @@ class IncidentOverview(Value):
     affected: str = ""
     checked: str = ""
     links: tuple[LinkRow, ...] = ()
+    model_offer: str = ""
 
 
 def build_incident_overview(data: IncidentData, story: Story) -> IncidentOverview:
@@ -99,6 +103,7 @@ def build_incident_overview(data: IncidentData, story: Story) -> IncidentOvervie
             "affected": _list_affected_services(data),
             "checked": format_day_and_time(checked_at) if checked_at else "",
             "links": tuple(link for link in build_alert_link_rows(data.alerts) if link.name != "Source"),
+            "model_offer": ONLY_ON_REQUEST if _can_request_model(data) else "",
         }
     )
 
@@ -106,6 +111,10 @@ def build_incident_overview(data: IncidentData, story: Story) -> IncidentOvervie
 def describe_symptom(data: IncidentData) -> str:
     """Say what is broken, in the words of the most severe alert, and how many customers it affects."""
     return text.join_sentences(_quote_alert(data), _describe_impact(data.record))
+
+
+def _can_request_model(data: IncidentData) -> bool:
+    return data.has_model and data.record.incident.ended_at is None and awaits_request(data.record)
 
 
 def _quote_alert(data: IncidentData) -> str:
