@@ -15,12 +15,14 @@ from datetime import UTC, datetime
 from fnmatch import fnmatchcase
 from functools import partial
 from io import BufferedIOBase
+from pathlib import Path
 from typing import BinaryIO
 
 from .dates import USUAL_STYLE, TimeStyle
 from .seeking import DISORDER_SECONDS, Log
 
 MAX_UNPACKED_BYTES = 64 * 2**20  # of the window, in one compressed file
+MAX_LINKS = 40  # in one path, as in Linux
 _BLOCK = 2**18
 _UNPACKERS: dict[str, Callable[[BinaryIO], BufferedIOBase]] = {".gz": gzip.open, ".bz2": bz2.open, ".xz": lzma.open}
 _ROTATED = re.compile(r"(?:\.\d{1,4}|[.-](\d{4}-?\d\d-?\d\d)(?:[-_.]?\d{1,10})?)?(\.(?:gz|bz2|xz|zst))?$")
@@ -30,6 +32,40 @@ def find_log_files(pattern: str) -> list[tuple[str, str]]:
     """Return the regular files that match a pattern or are rotated copies of a match, with their original names."""
     rotated = [path for path in glob.glob(f"{pattern}[.-]*") if fnmatchcase(_ROTATED.sub("", path), pattern)]
     return [(path, _ROTATED.sub("", path)) for path in sorted({*glob.glob(pattern), *rotated}) if os.path.isfile(path)]
+
+
+def open_log_file(path: str) -> BinaryIO:
+    """Open a file for reading.
+
+    A service can usually write to its log folder, so a link there could lead to any file that the server may read.
+
+    Raises:
+        PermissionError: The path has a link that belongs to neither root, the server's user nor the file's owner.
+    """
+
+    def open_target(_: str, flags: int) -> int:
+        target, link_owners = _resolve_links(Path(path).absolute())
+        if link_owners and not link_owners <= {0, os.geteuid(), target.lstat().st_uid}:
+            raise PermissionError("it is reached through a link that belongs to another user than the file")
+        # Since it was listed, the file may have been replaced by a link, or by a named pipe whose opening would hang.
+        return os.open(str(target), flags | os.O_NOFOLLOW | os.O_NONBLOCK)
+
+    return open(path, "rb", opener=open_target)
+
+
+def _resolve_links(path: Path) -> tuple[Path, set[int]]:
+    """Return where an absolute path leads, and the user IDs of the owners of all links on the way."""
+    resolved, remaining, owners = Path(), deque(path.parts), list[int]()
+    while remaining:
+        step = resolved / remaining.popleft()
+        if not step.is_symlink():
+            resolved = step
+            continue
+        if len(owners) == MAX_LINKS:
+            raise OSError("it is reached through too many links")
+        owners.append(step.lstat().st_uid)
+        remaining.extendleft(reversed(step.readlink().parts))
+    return resolved, set(owners)
 
 
 def is_old_archive(path: str, start: float) -> bool:

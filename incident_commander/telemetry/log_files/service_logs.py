@@ -20,7 +20,7 @@ from ..source import SourceState, State
 from ..topology_file import LogPattern
 from .dates import TimeStyle
 from .entries import LogEntry, group_log_entries, sample_log_entries
-from .files import find_log_files, is_compressed, is_old_archive, read_log_content
+from .files import find_log_files, is_compressed, is_old_archive, open_log_file, read_log_content
 from .journal import read_journal
 from .seeking import MAX_WINDOW_BYTES, PARTS, Log
 from .survey import LogFile, LogSurvey, describe_newest_entry, survey_log_file
@@ -83,7 +83,7 @@ class LogScan:
         """Examine the times of each file, and look for an entry of each unit."""
         now = datetime.now(UTC).timestamp()
         for pattern, path, name in self._list_files():
-            with self._guarded(path, _PERMIT), _open_without_blocking(path) as file:
+            with self._guarded(path, _PERMIT), open_log_file(path) as file:
                 surveyed = self._survey(file, name, pattern, None, now)
                 if surveyed and path == name:
                     self._note_newest(path, surveyed.newest_entry(), "degraded" if surveyed.gaps else "ok")
@@ -116,7 +116,7 @@ class LogScan:
         with self._guarded(path, _PERMIT):
             if is_old_archive(path, start):
                 return
-            with _open_without_blocking(path) as file:
+            with open_log_file(path) as file:
                 surveyed = self._survey(file, name, pattern, start, end)
                 if surveyed and surveyed.has_times:
                     yield from self._entries(path, surveyed.log, start, end)
@@ -232,8 +232,3 @@ class LogScan:
 
     def _gap(self, reason: str, remedy: str) -> None:
         self.gaps.append(Gap(signal="logs", reason=reason, remedy=remedy))
-
-
-def _open_without_blocking(path: str) -> BinaryIO:
-    # Without O_NONBLOCK, opening would hang if a named pipe had replaced the file since it was listed.
-    return open(path, "rb", opener=lambda name, how: os.open(name, how | os.O_NONBLOCK))

@@ -106,6 +106,31 @@ async def test_only_regular_files_are_read(tmp_path: Path) -> None:
     assert messages(await source(tmp_path).logs(WINDOW)) == ["up"]
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can create another user's link")
+@pytest.mark.parametrize(
+    ("link", "target", "pattern"),
+    [("stolen.log", "private/keys.log", "*.log"), ("archive", "private", "a*/*.log")],
+)
+async def test_another_users_link_leads_only_to_that_users_files(
+    tmp_path: Path, link: str, target: str, pattern: str
+) -> None:
+    application_user = 4242
+    private = tmp_path / "private" / "keys.log"
+    private.parent.mkdir()
+    private.write_bytes(line("not for the application"))
+    (tmp_path / "between").symlink_to(target)
+    (tmp_path / link).symlink_to("between")
+    for planted in (link, "between"):
+        os.lchown(tmp_path / planted, application_user, -1)
+        with pytest.raises(SourceUnavailable, match="link that belongs to another user"):
+            await source(tmp_path, pattern).logs(WINDOW)
+        os.lchown(tmp_path / planted, 0, -1)
+
+    os.lchown(tmp_path / link, application_user, -1)
+    os.chown(private, application_user, -1)
+    assert messages(await source(tmp_path, pattern).logs(WINDOW)) == ["not for the application"]
+
+
 async def test_the_check_names_each_problem_and_the_other_files_are_still_read(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
