@@ -57,7 +57,7 @@ class OwnHeartbeats:
     async def ping(self, name: str) -> Heartbeat:
         """Record a ping, which resolves the heartbeat's alert.
 
-        An unknown name creates a heartbeat: a paused one if that name was imported, or else one with no interval.
+        An unknown name creates a heartbeat: with the imported definition of that name, or else with no interval.
         """
         async with self.intake.transaction() as (unit, context):
             known = await self._find_or_adopt(unit, name, context)

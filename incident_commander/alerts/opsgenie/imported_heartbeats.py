@@ -1,7 +1,7 @@
 """Stores the heartbeats that were imported from another on-call tool, until their jobs ping this server.
 
 A heartbeat belongs to the API key that pings it, which an import does not know. An import therefore stores only
-definitions. A key's first ping with such a name creates a paused heartbeat from the definition.
+definitions. A key's first ping with such a name creates a heartbeat from the definition.
 """
 
 from collections.abc import Mapping
@@ -19,7 +19,7 @@ from .definitions import DEFINITION, Definition, read_heartbeat_definition
 
 
 class ImportedHeartbeat(Value):
-    """The definition of a paused heartbeat, and the name of the tool that it came from."""
+    """The definition of a heartbeat, and the name of the tool that it came from."""
 
     tool: str
     definition: Definition
@@ -36,13 +36,14 @@ async def load_imported_heartbeats(unit: Unit) -> dict[str, ImportedHeartbeat]:
 async def store_imported_heartbeats(unit: Unit, imported: Mapping[str, ImportedHeartbeat]) -> None:
     """Replace the imported definitions.
 
-    A heartbeat whose definition is changed or removed is deleted, but only if nobody has resumed or edited it. Its
+    A heartbeat whose definition is changed or removed is deleted, but only if it is paused and unedited. Its
     job's next ping creates it again.
     """
     before, pinged = await load_imported_heartbeats(unit), await load_heartbeats_by_name(unit)
     for name, old in before.items():
         for heartbeat in pinged.get(name, ()):
-            if imported.get(name) != old and read_heartbeat_definition(heartbeat) == old.definition:
+            is_unused = not old.definition.enabled and read_heartbeat_definition(heartbeat) == old.definition
+            if is_unused and imported.get(name) != old:
                 await unit.heartbeats.delete(heartbeat.alert.fingerprint)
     await unit.values.put(_HEARTBEATS, dict(imported))
 

@@ -267,6 +267,7 @@ class HeartbeatToImport(Value):
     severity: Severity = "high"
     tags: tuple[str, ...] = ()
     labels: dict[str, str] = {}
+    is_enabled: bool = True
 
 
 def _dump_for_routing(alert: Alert) -> dict[str, object]:

@@ -75,7 +75,7 @@ class Imported(Value):
             overrides = [("changed", "the order of imported overrides")]
         kept = before.active & (before.heartbeats.keys() - self.heartbeats.keys())
         paused = {name: each for name, each in before.heartbeats.items() if name not in kept}
-        resumed = [("kept", format_count(len(kept), "resumed heartbeat"))] if kept else []
+        resumed = [("kept", format_count(len(kept), "active heartbeat"))] if kept else []
         urls = _changes("integration URL", before.integrations, self.integrations)
         return [*overrides, *_changes("imported heartbeat", paused, self.heartbeats), *resumed, *urls]
 
@@ -116,7 +116,7 @@ async def read_last_import(unit: Unit) -> LastImport | None:
 
 
 async def write_imported(unit: Unit, imported: Imported, now: datetime) -> None:
-    """Replace what imports have stored. Overrides that people added and heartbeats that they resumed are kept."""
+    """Replace what imports have stored. Overrides that people added and active heartbeats are kept."""
     await store_overrides(unit, imported.among(await load_stored_overrides(unit), now), now)
     await store_imported_heartbeats(unit, imported.heartbeats)
     await store_integrations(unit, imported.integrations)

@@ -6,6 +6,7 @@ from unittest.mock import AsyncMock, patch
 
 import pytest
 
+from incident_commander.alerts.heartbeats import find_stopped_heartbeats
 from incident_commander.alerts.opsgenie.definitions import build_missed_ping_alert
 from incident_commander.alerts.opsgenie.imported_heartbeats import load_heartbeats_by_name, resume_heartbeat
 from incident_commander.core.base import get_utc_now
@@ -210,7 +211,24 @@ async def test_saving_sends_no_notice_but_a_later_handover_does(move):
     assert subjects.count(f"You are no longer on call for {SCHEDULE}") == 1
 
 
-async def test_a_heartbeat_is_paused_until_it_is_resumed_and_then_alerts_its_team(move):
+def disable_heartbeats(move):
+    disabled = [heartbeat.updated({"is_enabled": False}) for heartbeat in move.organisation.heartbeats]
+    move.organisation = move.organisation.updated({"heartbeats": tuple(disabled)})
+
+
+async def test_a_heartbeat_is_monitored_from_its_first_ping_even_if_it_is_imported_again(move):
+    await move.save()
+    pinged = await move.ping()
+    assert (pinged["enabled"], pinged["interval"], pinged["intervalUnit"]) == (True, 25, "hours")
+    move.organisation = move.organisation.updated({"heartbeats": ()})
+    assert "It stays active here" in (await move.save()).text()
+    async with move.database.read() as unit:
+        assert not await find_stopped_heartbeats(unit, get_utc_now() + timedelta(hours=24))
+        assert len(await find_stopped_heartbeats(unit, get_utc_now() + timedelta(hours=26))) == 1
+
+
+async def test_a_disabled_heartbeat_is_paused_until_it_is_resumed_and_then_alerts_its_team(move):
+    disable_heartbeats(move)
     await move.page.save(routes(), confirmed=None)
     await move.save()
     assert "Waiting for its first ping" in (await move.state())[2].heartbeats[0].status
@@ -226,13 +244,14 @@ async def test_a_heartbeat_is_paused_until_it_is_resumed_and_then_alerts_its_tea
     assert move.page.routing.route_for(criteria, get_utc_now()).notify == (SCHEDULE,)
     assert (await move.save()).changes == ()
     effects = (await move.page.editor.review_undo()).sentences
-    assert [each for each in effects if "heartbeat" in each] == ["Keeps 1 resumed heartbeat."]
+    assert [each for each in effects if "heartbeat" in each] == ["Keeps 1 active heartbeat."]
     await move.undo()
     pinged = await move.ping()
     assert (pinged["enabled"], pinged["interval"]) == (True, 90)
 
 
 async def test_an_undo_removes_a_paused_heartbeat_and_an_import_leaves_an_active_one_alone(move):
+    disable_heartbeats(move)
     await move.save()
     await move.ping()
     await move.undo()

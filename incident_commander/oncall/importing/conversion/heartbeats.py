@@ -1,4 +1,4 @@
-"""Converts heartbeats into paused definitions, and merges them with those of earlier imports."""
+"""Converts heartbeats into definitions, and merges them with those of earlier imports."""
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
@@ -15,9 +15,9 @@ from ..model import HeartbeatToImport, ImportFinding, Organisation
 
 _PRIORITIES = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4"}
 _MINUTES_PER_UNIT = {"days": 24 * 60, "hours": 60, "minutes": 1}
-_PING_AND_RESUME = (
+_PING_IT = (
     "Make the job ping that path on this server, with the header 'Authorization: GenieKey KEY' and any key that may "
-    "send alerts. Then resume the heartbeat on the On call page."
+    "send alerts."
 )
 _DEFINE_IT = "Define it with POST /v2/heartbeats and the API key of its job."
 
@@ -52,7 +52,7 @@ def plan_heartbeats(
         name = definition.name
         own[name] = ImportedHeartbeat(tool=tool, definition=definition)
         if name not in active:
-            plan.note(name, f"It is paused, and expects pings at {build_heartbeat_ping_path(name)}.", _PING_AND_RESUME)
+            plan.note(name, f"It waits for its first ping at {build_heartbeat_ping_path(name)}.", _PING_IT)
         elif earlier.get(name) != own[name]:
             problem = "A heartbeat with this name is already active here, and keeps its own interval and tags."
             advice = "To change it, use PATCH /v2/heartbeats/NAME with the API key of its job."
@@ -60,10 +60,10 @@ def plan_heartbeats(
     plan.heartbeats |= own
     for name in sorted(earlier.keys() - plan.heartbeats.keys()):
         if name in active:
-            problem = f"This heartbeat no longer exists in {tool}. It stays active here, because it was resumed."
+            problem = f"This heartbeat no longer exists in {tool}. It stays active here, because its job has pinged it."
             plan.note(name, problem, "If its job no longer runs, delete it with DELETE /v2/heartbeats/NAME.")
         else:
-            problem = f"This paused heartbeat no longer exists in {tool}, so it is removed here too."
+            problem = f"This inactive heartbeat no longer exists in {tool}, so it is removed here too."
             plan.note(name, problem, "Nothing, if that is intended.", affects_paging=False)
     return plan
 
@@ -81,7 +81,7 @@ def _definition(heartbeat: HeartbeatToImport) -> Definition | None:
         "description": heartbeat.description,
         "interval": minutes // _MINUTES_PER_UNIT[unit],
         "intervalUnit": unit,
-        "enabled": False,
+        "enabled": heartbeat.is_enabled,
         "alertMessage": heartbeat.message,
         # A tag such as `team:Payments` becomes a label of the alert, and the last one takes precedence.
         "alertTags": [*heartbeat.tags, *(f"{label}:{value}" for label, value in heartbeat.labels.items())],

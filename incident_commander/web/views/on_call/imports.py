@@ -161,7 +161,7 @@ async def build_last_import_view(database: Database) -> LastImportView:
     rows = [row for name, each in imported.items() for row in _heartbeat_rows(each.definition, pinged.get(name, ()))]
     rows.sort(key=lambda row: (row.is_active, not row.fingerprint, row.name))
     paused = len(imported.keys() - {row.name for row in rows if row.is_active})
-    note = f"{format_count(paused, 'heartbeat')} {'is' if paused == 1 else 'are'} paused, and cannot page anybody."
+    note = f"{format_count(paused, 'heartbeat')} cannot page anybody yet."
     return LastImportView(
         summary=f"{last.by} imported from {last.tool} on {_time(last.at)}.",
         proof=last.proof,

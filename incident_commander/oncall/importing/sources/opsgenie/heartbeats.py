@@ -32,6 +32,7 @@ def convert_opsgenie_heartbeats(
             severity=SEVERITIES.get(each.alert_priority, "high"),
             tags=tuple(each.alert_tags),
             labels={"team": each.owner_team.title} if each.owner_team.title else {},
+            is_enabled=each.enabled,
         )
         for each in account.heartbeats
     )
