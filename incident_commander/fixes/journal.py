@@ -28,6 +28,7 @@ from incident_commander.core.fixes.live_actions import advise_turning_on
 from incident_commander.core.fixes.plan import Action, Argument, Ended, Plan, Receipt
 from incident_commander.core.fixes.policy import FixPlace
 from incident_commander.core.ports import ActionFailed, CallFailed, Clock, Listing, OutcomeUnknown
+from incident_commander.core.privacy.needed_secrets import UNREADABLE_STATE
 from incident_commander.core.privacy.webhook_urls import hide_earlier_webhook_urls
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.store import Database
@@ -367,7 +368,10 @@ class JournalExecutor(ABC):
         """
         if not key.endswith(UNDO):
             return None
-        first = await self._known(key.removesuffix(UNDO))
+        try:
+            first = await self._known(key.removesuffix(UNDO))
+        except OutcomeUnknown as error:
+            raise Impossible(str(error)) from error
         if first is None or first.outcome in ("dry_run", "under_way"):
             how = "nothing is recorded" if first is None else "only a dry run or an unfinished action is recorded"
             raise Impossible(f"there is nothing to undo: {how} under {key.removesuffix(UNDO)!r}")
@@ -518,8 +522,15 @@ class JournalExecutor(ABC):
             return describe_kill_switch_block(await read_kill_switch(unit))
 
     async def _known(self, key: str) -> Execution | None:
+        """Return the execution with this key, if there is one. Raises OutcomeUnknown if it cannot be decrypted."""
         async with self._database.read() as unit:
-            return await unit.executions.find(key)
+            known = await unit.executions.find(key)
+        if known is not None and known.start == UNREADABLE_STATE:
+            raise OutcomeUnknown(
+                f"the earlier state of {known.resource} cannot be decrypted, because the installation's key has "
+                "changed; check the resource yourself"
+            )
+        return known
 
     def _alone(self, resource: str) -> asyncio.Lock:
         """Return the lock for a resource.

@@ -31,6 +31,7 @@ from .last_check import read_late_check_time
 from .risks.stages import RiskStages, explain_settled_risk
 from .stage_context import ANSWERED, Next, StageContext, load_record, open_context
 from .stages import MAX_VOTING_ROUNDS, Stages
+from .workflows.encryption import EncryptingSerializer
 from .workflows.engine import Engine
 from .workflows.instruments import measure_stage, open_investigation_span
 from .workflows.interruptions import Interruptions
@@ -98,7 +99,7 @@ class Lifecycle:
         pace: Callable[[StageContext, str], Awaitable[StageContext]] | None = None,
     ) -> None:
         self.queue = InvestigationQueue(1) if queue is None else queue
-        self.engine = Engine(workflow_database_url, database.activity)
+        self.engine = Engine(workflow_database_url, EncryptingSerializer(lambda: database.cipher), database.activity)
         self.tracer: Tracer = NoOpTracer()
         self._database = database
         self._environments = environments

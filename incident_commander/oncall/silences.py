@@ -16,6 +16,7 @@ from incident_commander.core.event import INSTALLATION
 from incident_commander.core.fixes.manual import Silence, SilencedIncident, find_silenced_service
 from incident_commander.core.incident import Incident
 from incident_commander.core.oncall.matchers import Matchers, parse_matchers
+from incident_commander.core.privacy.needed_secrets import hide_silences
 from incident_commander.core.privacy.redaction import redact_text
 from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import ValueKey
@@ -26,7 +27,10 @@ from .matching import find_matcher_mistakes
 from .silenced import build_silence_matchers, count_covered_alerts, find_silenced_incidents
 
 MAX_SILENCES = 200
-_KEYS = {False: ValueKey("silences", dict[str, Silence]), True: ValueKey("silences with patterns", dict[str, Silence])}
+SILENCE_KEYS = {
+    False: ValueKey("silences", dict[str, Silence], hide=hide_silences),
+    True: ValueKey("silences with patterns", dict[str, Silence], hide=hide_silences),
+}
 """The keys of the stored silences, by `Silence.patterns`.
 
 An earlier version cannot read silences with patterns, and must go on paging while workers are upgraded one at a time.
@@ -99,7 +103,7 @@ class IncidentSilenceAsked(Value):
 async def list_silences(unit: Unit, now: datetime) -> list[Silence]:
     """Return the active and scheduled silences, in the order in which they start."""
     stored: list[Silence] = []
-    for key in _KEYS.values():
+    for key in SILENCE_KEYS.values():
         stored += (await unit.values.get(key) or {}).values()
     return sorted((silence for silence in stored if silence.ends_at > now), key=lambda silence: silence.starts_at)
 
@@ -201,5 +205,5 @@ async def _add(unit: Unit, by: str, fields: dict[str, object]) -> Silence:
 
 
 async def _store(unit: Unit, current: Collection[Silence]) -> None:
-    for patterns, key in _KEYS.items():
+    for patterns, key in SILENCE_KEYS.items():
         await unit.values.put(key, {silence.id: silence for silence in current if silence.patterns == patterns})

@@ -10,6 +10,7 @@ from datetime import datetime
 
 from incident_commander.core.base import Fingerprint, Value
 from incident_commander.core.event import INSTALLATION
+from incident_commander.core.privacy.needed_secrets import hide_texts
 from incident_commander.core.store import Heartbeat, Unit
 from incident_commander.core.store.keys import ValueKey
 from incident_commander.core.store.manual_changes import record_manual_change
@@ -25,12 +26,12 @@ class ImportedHeartbeat(Value):
     definition: Definition
 
 
-_HEARTBEATS = ValueKey("imported heartbeats", dict[str, ImportedHeartbeat], by_alias=True)
+IMPORTED_HEARTBEATS = ValueKey("imported heartbeats", dict[str, ImportedHeartbeat], by_alias=True, hide=hide_texts)
 
 
 async def load_imported_heartbeats(unit: Unit) -> dict[str, ImportedHeartbeat]:
     """Return the imported definitions by name."""
-    return await unit.values.get(_HEARTBEATS) or {}
+    return await unit.values.get(IMPORTED_HEARTBEATS) or {}
 
 
 async def store_imported_heartbeats(unit: Unit, imported: Mapping[str, ImportedHeartbeat]) -> None:
@@ -45,7 +46,7 @@ async def store_imported_heartbeats(unit: Unit, imported: Mapping[str, ImportedH
             is_unused = not old.definition.enabled and read_heartbeat_definition(heartbeat) == old.definition
             if is_unused and imported.get(name) != old:
                 await unit.heartbeats.delete(heartbeat.alert.fingerprint)
-    await unit.values.put(_HEARTBEATS, dict(imported))
+    await unit.values.put(IMPORTED_HEARTBEATS, dict(imported))
 
 
 async def load_heartbeats_by_name(unit: Unit) -> dict[str, list[Heartbeat]]:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
 from ..event import INSTALLATION, NewEvent
+from ..privacy.redaction import redact_secrets
 from ..store import Database, Unit
 from ..store.encrypted import EncryptedValues
 from ..store.keys import KeyFamily, PresenceMarker
@@ -173,7 +174,7 @@ class Accounts:
         """Create a personal API token. Its rights are the intersection of its owner's rights and `scopes`."""
         if not 1 <= days <= MAX_TOKEN_DAYS:
             raise BadAccount(f"a token must be valid for 1 to {MAX_TOKEN_DAYS} days")
-        label, scopes = _line("label", label), tuple(dict.fromkeys(scopes))
+        label, scopes = redact_secrets(_line("label", label)), tuple(dict.fromkeys(scopes))
         async with self.database.write() as unit:
             own = list(filter(self.rights_of(await _existing(unit, name)).has_somewhere, RIGHTS))
             if not scopes or not set(scopes).issubset(own):

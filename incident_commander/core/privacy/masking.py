@@ -37,7 +37,7 @@ _COMPUTED_FIELDS = frozenset(("fingerprint", "severity", "source", "starts_at", 
 """The fields of an alert's event that hold a hash, a time or one of the product's own words, and no outside text."""
 _VERBATIM_FIELDS = frozenset(("signature", "public_key", "arguments"))
 """The fields that the product writes and must read back exactly. An action's `arguments` are sent to real systems."""
-_KINDS_OF_SETTINGS = ("access.", "settings.", "routes.", "silence.", "override.", "absence.", "incidents.archived")
+KINDS_OF_SETTINGS = ("access.", "settings.", "routes.", "silence.", "override.", "absence.", "incidents.archived")
 """Events about what admins configured. They have no outside text, and a silence must keep the value that it matches."""
 _ALARM_LINK = "#alarmsV2:alarm/"
 _KINDS_OF_ALERTS = ("alert.", "incident.opened")
@@ -69,8 +69,8 @@ def mask_payload(kind: EventKind, payload: JsonObject, identify: Identify) -> tu
     Addresses and phone numbers are masked only in events about alerts, because other events name responders by them.
     """
     # A written fix must keep its digest. It is refused instead if it has a secret.
-    # The link to a call needs its passcode. Only people who are signed in can read it.
-    if kind.startswith(_KINDS_OF_SETTINGS) or kind in ("fix.written", "call.set"):
+    # Settings and the link to a call need their secrets, which the ledger encrypts; see `needed_secrets.py`.
+    if kind.startswith(KINDS_OF_SETTINGS) or kind in ("fix.written", "call.set"):
         return payload, {}
     if not kind.startswith(_KINDS_OF_ALERTS) or kind == "alert.acknowledged":
         return {name: mask_json(value, name) for name, value in payload.items()}, {}

@@ -66,6 +66,7 @@ from .search.remasking import Remasking
 from .tables import DemoRunRow, EventRow
 from .upkeep.archive import Archive
 from .upkeep.change_mark import MIN_MARKS_APART_SECONDS, ReadMark, mark_change, open_change_mark
+from .upkeep.earlier_secrets import EarlierSecrets
 from .upkeep.outage import is_outage, lacks_schema
 from .url import SLOW_ANSWER_SECONDS, find_sqlite_file
 from .values import Values
@@ -100,6 +101,7 @@ class Unit:
 
     def __init__(self, session: AsyncSession, key: LedgerKey, now: Callable[[], datetime] = get_utc_now) -> None:
         self._session, self._key, self._now = session, key, now
+        session.info[Fernet] = key.cipher
         self._touched: set[IncidentId] = set()
         self._appended_by_others = 0
         self.ledger = Ledger(session, key, self._touched.add, self._now)
@@ -130,6 +132,10 @@ class Unit:
     @property
     def remasking(self) -> Remasking:
         return Remasking(self._session, self.incidents, self.alerts)
+
+    @property
+    def earlier_secrets(self) -> EarlierSecrets:
+        return EarlierSecrets(self._session)
 
     async def resumed(self) -> Unit:
         """Return the unit for this session's next transaction: this one, unless another process has appended events."""

@@ -21,8 +21,12 @@ from pydantic import (
 
 from ..base import JsonObject
 from ..privacy.masking import mask_json
+from ..privacy.needed_secrets import Hide
 
 T = TypeVar("T")
+
+ARGUMENTS = '"arguments":{"'
+"""What a stored document contains if it has an action with arguments."""
 
 _get_adapter: Callable[[Any], TypeAdapter[Any]] = cache(TypeAdapter)
 _COMPRESSED_START = '{"bzip2":'
@@ -49,6 +53,8 @@ class _Declaration[T]:
         kind: A type that Pydantic stores as an object. Use a `Value` to reject unknown fields, and a plain `BaseModel`
             to ignore them.
         is_masked: Whether reading removes the secrets that an earlier version may have stored in the texts.
+        hide: Returns the value without the secrets that it must keep, which are then stored encrypted. The arguments
+            of actions need no such function.
         is_compressed: Whether the value is written compressed, which is slow. Both forms are read.
             Version 0.5 reads only the plain form, so a value that it knows needs another name to be compressed.
         empty_is_missing: Whether an empty object counts as a missing value, instead of as a damaged one.
@@ -59,6 +65,7 @@ class _Declaration[T]:
     kind: type[T]
     _: KW_ONLY
     is_masked: bool = False
+    hide: Hide | None = None
     is_compressed: bool = False
     empty_is_missing: bool = False
     by_alias: bool | None = None

@@ -38,7 +38,9 @@ from ..incident import FIX_PREFIX
 from ..marks import remember_marks, select_marks
 from ..outside_contacts import find_outside_contacts, find_responders, mask_contacts, may_repeat_contacts
 from ..privacy.concealment import conceal_events
+from ..privacy.encrypted_fields import decrypt_fields, encrypt_fields
 from ..privacy.masking import mask_payload, restore_payload, walk_texts
+from ..privacy.needed_secrets import hide_in_event
 from .chain import (
     GENESIS,
     Archived,
@@ -278,7 +280,7 @@ class Ledger:
     async def after(self, sequence: int, limit: int) -> tuple[Event, ...]:
         """Return at most `limit` events after a sequence number, oldest first, exactly as they were hashed.
 
-        Unlike the other readers, this one does not mask what earlier versions stored. Do not show its result.
+        Unlike the other readers, this one neither decrypts nor masks what earlier versions stored. Do not show it.
         """
         await self.flush()
         query = select(*_COLUMNS).where(col(EventRow.sequence) > sequence).order_by(col(EventRow.sequence)).limit(limit)
@@ -430,10 +432,10 @@ class Ledger:
         head = self._head
         rows: dict[str, StoredFields] = {}
         for event in new:
-            stored = _mask(read_fields(rows[event.key]), self._key) if event.key in rows else known.get(event.key)
+            stored = _reveal(read_fields(rows[event.key]), self._key) if event.key in rows else known.get(event.key)
             if stored is None:
                 events, last_hash = head or await self.signed_head()
-                written = _restore(event, originals.get(event.key))
+                written = _encrypt(_restore(event, originals.get(event.key)), self._key)
                 fields = rows[event.key] = build_chained_fields(written, events + 1, self._now(), last_hash)
                 head = events + 1, Digest(str(fields["hash"]))
                 self._touch(event.incident_id)
@@ -587,7 +589,21 @@ def _event(masking_key: LedgerKey | None, *values: object) -> Event:
     The result is cached, because each stage of an investigation reads the same events.
     """
     event = read_fields(dict(zip(_FIELDS, values, strict=True)))
-    return _mask(event, masking_key) if masking_key else event
+    return _reveal(event, masking_key) if masking_key else event
+
+
+def _encrypt(event: NewEvent, key: LedgerKey) -> NewEvent:
+    """Encrypt the secrets that an event must keep. The hash covers the encrypted form."""
+    if event.kind in ALERT_EVENTS or event.clock == "simulated":  # They keep none, and a storm has no time to search.
+        return event
+    hidden = hide_in_event(event.kind, event.payload)
+    return event.updated({"payload": encrypt_fields(event.payload, hidden, key.cipher)})
+
+
+def _reveal(stored: Event, key: LedgerKey) -> Event:
+    """Return an event as readers get it. It no longer matches its hash if a field was encrypted or is now masked."""
+    payload = decrypt_fields(stored.payload, key.cipher)
+    return _mask(stored if payload is stored.payload else stored.updated({"payload": payload}), key)
 
 
 def _mask[AnyEvent: NewEvent](event: AnyEvent, key: LedgerKey) -> AnyEvent:

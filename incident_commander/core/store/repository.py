@@ -1,10 +1,13 @@
 """The base class for repositories, each of which reads and writes a group of tables within one transaction."""
 
+from cryptography.fernet import Fernet
 from pydantic import BaseModel
 from sqlalchemy import Select
 from sqlalchemy.ext.asyncio import AsyncSession
 
+from ..privacy.encrypted_fields import decrypt_document, encrypt_document
 from ..privacy.log_access import get_current_log_access
+from ..privacy.needed_secrets import Hide
 
 READ_ONLY = "incident_commander.read_only"
 """The key in a session's `info` that marks a snapshot for reading."""
@@ -23,4 +26,18 @@ class Repository:
 
     async def _documents[T: BaseModel](self, kind: type[T], query: Select[str]) -> tuple[T, ...]:
         """Run a query that selects JSON documents, and parse each as `kind`."""
-        return tuple(kind.model_validate_json(document) for document in await self._session.scalars(query))
+        return tuple(self._parse(kind, document) for document in await self._session.scalars(query))
+
+    @property
+    def _cipher(self) -> Fernet:
+        """The installation's cipher, which the unit of work has given to its session."""
+        cipher: Fernet = self._session.info[Fernet]
+        return cipher
+
+    def _dump(self, value: BaseModel, hide: Hide) -> str:
+        """Return the document to store for a value. The fields that `hide` changes are encrypted."""
+        return encrypt_document(value.model_dump_json(), hide, self._cipher)
+
+    def _parse[T: BaseModel](self, kind: type[T], document: str) -> T:
+        """Read a stored document, which may have encrypted fields."""
+        return kind.model_validate_json(decrypt_document(document, self._cipher))

@@ -6,7 +6,9 @@ from sqlalchemy import ColumnElement, bindparam, collate
 from sqlmodel import col, select
 
 from ..base import IncidentId, JsonObject
-from .keys import ReadableKey, ValueKey
+from ..privacy.encrypted_fields import decrypt_document, encrypt_document
+from ..privacy.needed_secrets import hide_arguments
+from .keys import ARGUMENTS, ReadableKey, ValueKey
 from .repository import Repository
 from .tables import ValueRow
 from .upkeep.derived import NAME_PARTS
@@ -34,7 +36,8 @@ class Values(Repository):
 
     async def document(self, name: ReadableKey[object]) -> str | None:
         """Return the JSON text of a key's value for its `parse` method, or None if there is none."""
-        return await self._session.scalar(_DOCUMENT, {"name": _as_key(name).name})
+        document: str | None = await self._session.scalar(_DOCUMENT, {"name": _as_key(name).name})
+        return document and decrypt_document(document, self._cipher)
 
     async def names(self, prefix: str, suffix: str = "") -> list[str]:
         """Return the names with this prefix and suffix."""
@@ -58,7 +61,8 @@ class Values(Repository):
         name = self._get_bytewise_name()
         is_next = name > after if after >= prefix else name >= prefix
         rows = select(col(ValueRow.name), col(ValueRow.document)).where(is_next, name < prefix + _LAST_CHARACTER)
-        return {row.name: row.document for row in await self._session.execute(rows.order_by(name).limit(limit))}
+        found = await self._session.execute(rows.order_by(name).limit(limit))
+        return {row.name: decrypt_document(row.document, self._cipher) for row in found}
 
     def _get_bytewise_name(self) -> ColumnElement[str]:
         """Return the column of names in the order in which an index has those with the same prefix side by side."""
@@ -70,7 +74,10 @@ class Values(Repository):
 
     async def put_document[T](self, name: ValueKey[T], document: str) -> None:
         """Store the result of a key's `dump` method, which can be slow enough to call before the transaction."""
-        await self._session.merge(ValueRow(name=_as_key(name).name, document=document))
+        key = _as_key(name)
+        if key.hide or ARGUMENTS in document:
+            document = encrypt_document(document, key.hide or hide_arguments, self._cipher)
+        await self._session.merge(ValueRow(name=key.name, document=document))
         await self._session.flush()
 
     async def delete[T](self, name: ValueKey[T]) -> None:

@@ -20,6 +20,7 @@ from incident_commander.core.store.upkeep.outage import summarise_database_error
 from incident_commander.telemetry.source import SourceGroup
 
 from ..readings import Purpose, Read, SharedReading, skip_remote_reading
+from ..workflows.encryption import EncryptingSerializer
 from ..workflows.engine import create_workflow_client, create_workflow_pool
 from ..workflows.queue import InvestigationQueue
 from .offers import OFFER, READ, SCHEMA, VERSION, FollowerOffer, store_terms
@@ -52,7 +53,8 @@ class Dispatcher:
         """Tell the queue which slots the followers offer, until cancelled. `read_here` replaces a failed follower."""
         connections = create_workflow_pool(self._url, MAX_DISPATCHER_CONNECTIONS)
         event.listen(connections, "connect", _limit_lock_waits)
-        self._client = client = create_workflow_client(self._url, SCHEMA, connections)
+        serializer = EncryptingSerializer(lambda: self._database.cipher)
+        self._client = client = create_workflow_client(self._url, serializer, SCHEMA, connections)
         self._read_here, self._heard, tidy_at = read_here, {}, 0.0
         try:
             async for _ in self._database.activity.repeat(_LOOK_SECONDS):

@@ -17,6 +17,7 @@ from incident_commander.core.store import Database
 from incident_commander.telemetry.source import SourceGroup
 
 from ..readings import Purpose, SharedReading
+from ..workflows.encryption import EncryptingSerializer
 from ..workflows.engine import Engine
 from .offers import OFFER, READ, SCHEMA, VERSION, FollowerOffer, load_terms
 from .terms import Terms, can_read_all_sources, find_worker_objection
@@ -46,7 +47,7 @@ class Follower:
         problems: dict[str, HealthRow],
     ) -> None:
         self._database, self._slots, self._sources, self._problems = database, slots, sources, problems
-        self._engine = Engine(url)
+        self._engine = Engine(url, EncryptingSerializer(lambda: database.cipher))
         self._objection: Callable[[], str] = lambda: ""
 
         async def workflow(incident_id: IncidentId, now: datetime, purpose: Purpose) -> SharedReading | None:

@@ -11,7 +11,7 @@ from contextvars import Context
 from datetime import UTC, datetime, timedelta
 
 import sqlalchemy
-from dbos import DBOS, DBOSClient, SetWorkflowID
+from dbos import DBOS, DBOSClient, Serializer, SetWorkflowID
 from dbos import error as dbos_error
 from sqlalchemy.engine.interfaces import DBAPIConnection
 from sqlalchemy.exc import DBAPIError
@@ -64,8 +64,9 @@ _log = logging.getLogger(__name__)
 class Engine:
     """The workflow engine on the database at `url`. With an `activity`, it polls rarely while the worker is idle."""
 
-    def __init__(self, url: str, activity: Activity | None = None) -> None:
+    def __init__(self, url: str, serializer: Serializer, activity: Activity | None = None) -> None:
         self.url = url
+        self._serializer = serializer
         self._activity = activity or Activity()
         self.launched = False
         self._tasks: dict[asyncio.Task[object], str | None] = {}
@@ -104,6 +105,7 @@ class Engine:
                     "system_database_url": self.url,
                     "application_version": version,
                     "executor_id": executor_id,
+                    "serializer": self._serializer,
                     "log_level": "WARNING",
                     "sys_db_idle_transaction_timeout_sec": ABANDONED_MS / 1000,
                     "db_engine_kwargs": _engine_options(self.url),
@@ -196,7 +198,7 @@ class Engine:
 
         async def send_as_client() -> None:
             async with self._client_turn:  # Each client opens a connection of its own.
-                await asyncio.to_thread(_send_with_client, self.url, workflow, message, topic)
+                await asyncio.to_thread(_send_with_client, self.url, self._serializer, workflow, message, topic)
 
         deadline = time.monotonic() + _RESTART_SECONDS
         while True:
@@ -269,13 +271,16 @@ def is_needed_by_leader() -> bool:
     return any(_USERS.values())
 
 
-def create_workflow_client(url: str, schema: str = "dbos", connections: sqlalchemy.Engine | None = None) -> DBOSClient:
+def create_workflow_client(
+    url: str, serializer: Serializer, schema: str = "dbos", connections: sqlalchemy.Engine | None = None
+) -> DBOSClient:
     """Return a client that connects at its first use. The caller must destroy it."""
     return DBOSClient(
         system_database_url=url,
         system_database_engine=connections,
         dbos_system_schema=schema,
         application_name=_NAME,
+        serializer=serializer,
         retry_connection_errors=False,
         lazy=True,
     )
@@ -287,13 +292,13 @@ def create_workflow_pool(url: str, connections: int) -> sqlalchemy.Engine:
     return sqlalchemy.create_engine(build_blocking_database_url(url), pool_pre_ping=True, **options)
 
 
-def _send_with_client(url: str, workflow: str, message: str, topic: str) -> None:
+def _send_with_client(url: str, serializer: Serializer, workflow: str, message: str, topic: str) -> None:
     with contextlib.ExitStack() as stack:
         pool = None
         if not find_sqlite_file(url):
             pool = create_workflow_pool(url, 1)
             stack.callback(pool.dispose)
-        client = create_workflow_client(url, connections=pool)
+        client = create_workflow_client(url, serializer, connections=pool)
         stack.callback(client.destroy)
         client.send(workflow, message, topic)
 

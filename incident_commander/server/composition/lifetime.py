@@ -144,6 +144,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
     jobs: list[Job] = [
         create_periodic_job(REPORT_SECONDS, commander.leadership.report),
         every(TIDY_SECONDS, intake.expire),
+        partial(remasking.encrypt_earlier_rows, commander.database),
         every(remasking.LOOK_SECONDS, outside_storms(partial(remasking.mask_earlier_texts, commander.database))),
         every(expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look),
         investigations,

@@ -1,11 +1,13 @@
-"""Masks what earlier versions added to the search index, including workers that still run during an upgrade."""
+"""Masks what earlier versions added to the search index, and encrypts the secrets in their other rows."""
 
 import asyncio
 
 from pydantic import BaseModel
 
+from incident_commander.alerts.opsgenie.imported_heartbeats import IMPORTED_HEARTBEATS
 from incident_commander.core.store import Database
-from incident_commander.core.store.keys import ValueKey
+from incident_commander.core.store.keys import PresenceMarker, ValueKey
+from incident_commander.oncall.silences import SILENCE_KEYS
 
 LOOK_SECONDS = 10.0
 
@@ -17,6 +19,17 @@ class _MaskingProgress(BaseModel):
 
 
 _PROGRESS = ValueKey("masked_search_rows", _MaskingProgress)
+_ENCRYPTED = ValueKey("encrypted earlier rows", PresenceMarker)
+
+
+async def encrypt_earlier_rows(database: Database) -> None:
+    """Encrypt the secrets that earlier versions stored outside the ledger, unless that has been done."""
+    async with database.read() as unit:
+        if await unit.values.has(_ENCRYPTED):
+            return
+    async with database.write() as unit:
+        await unit.earlier_secrets.encrypt((*SILENCE_KEYS.values(), IMPORTED_HEARTBEATS))
+        await unit.values.put(_ENCRYPTED, PresenceMarker())
 
 
 async def mask_earlier_texts(database: Database) -> None:

@@ -4,6 +4,7 @@ import asyncio
 from datetime import UTC, datetime
 
 import pytest
+from cryptography.fernet import Fernet
 
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.base import JsonObject, ServiceName
@@ -110,6 +111,18 @@ async def test_only_the_catalogues_own_undo_takes_an_action_back(world: World, e
     await executor.execute(action("raise_pool", factor=2.0), KEY)
     with pytest.raises(ActionFailed, match="does not undo what was done"):
         await executor.execute(action("raise_pool", factor=0.25), KEY + UNDO)
+    assert prepared.look() == "20"
+
+
+async def test_an_action_whose_record_cannot_be_decrypted_is_not_undone(
+    world: World, executor_for: MakeExecutor, database: Database, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    prepared = parameter(world)
+    executor = executor_for(prepared.resources)
+    await executor.execute(action("raise_pool", factor=2.0), KEY)
+    monkeypatch.setattr(database.access.key, "cipher", Fernet(Fernet.generate_key()))
+    with pytest.raises(ActionFailed, match="cannot be decrypted"):
+        await executor.execute(action("raise_pool", factor=0.5), KEY + UNDO)
     assert prepared.look() == "20"
 
 

@@ -11,6 +11,7 @@ from unittest.mock import AsyncMock, Mock
 import httpx
 import pytest
 from dbos import DBOS
+from dbos._serialization import DefaultSerializer
 from sqlalchemy.exc import DBAPIError
 
 from incident_commander.bench.chaos.servers import open_http_receiver
@@ -250,7 +251,7 @@ async def test_a_standby_reports_other_routes_the_leaders_problems_and_a_silent_
 
 
 async def test_the_engine_is_shut_down_even_if_it_is_cancelled_while_it_waits_for_workflows(tmp_path):
-    engine, stopping = Engine(f"sqlite:///{tmp_path}/workflows.db"), asyncio.Event()
+    engine, stopping = Engine(f"sqlite:///{tmp_path}/workflows.db", DefaultSerializer()), asyncio.Event()
     stuck = asyncio.create_task(stopping.wait())
 
     async def run():
@@ -278,5 +279,7 @@ async def test_an_answer_waits_for_the_tables_of_a_new_workflow_database(tmp_pat
         errors.append(None)
 
     monkeypatch.setattr(workflow_engine, "_send_with_client", send_until_ready)
-    await Engine(f"sqlite:///{tmp_path}/workflows.db").send("respond/inc-1", "approved", topic="approval")
+    await Engine(f"sqlite:///{tmp_path}/workflows.db", DefaultSerializer()).send(
+        "respond/inc-1", "approved", topic="approval"
+    )
     assert errors[1:] == [None]

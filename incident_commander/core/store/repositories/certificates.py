@@ -6,6 +6,7 @@ from sqlmodel import col
 from incident_commander.core.base import IncidentId
 from incident_commander.core.fixes.ballot import Certificate
 from incident_commander.core.fixes.plan import Plan
+from incident_commander.core.privacy.needed_secrets import hide_arguments
 
 from ..repository import Repository
 from ..tables import CertificateRow
@@ -35,7 +36,7 @@ class Certificates(Repository):
                     round=certificate.round,
                     plan_digest=certificate.plan_digest,
                     certificate=certificate.model_dump_json(),
-                    plan=plan.model_dump_json(),
+                    plan=self._dump(plan, hide_arguments),
                 )
             )
             await self._session.flush()
@@ -50,6 +51,6 @@ class Certificates(Repository):
         query = select(CertificateRow).where(col(CertificateRow.incident_id) == incident_id)
         query = query.order_by(col(CertificateRow.round))
         return tuple(
-            (Certificate.model_validate_json(row.certificate), Plan.model_validate_json(row.plan))
+            (Certificate.model_validate_json(row.certificate), self._parse(Plan, row.plan))
             for row in await self._session.scalars(query)
         )

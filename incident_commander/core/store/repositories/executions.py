@@ -4,6 +4,7 @@ from sqlalchemy import select
 from sqlmodel import col
 
 from incident_commander.core.fixes.execution import Execution
+from incident_commander.core.privacy.needed_secrets import hide_execution
 
 from ..repository import Repository
 from ..tables import ExecutionRow
@@ -15,7 +16,7 @@ class Executions(Repository):
     async def find(self, key: str) -> Execution | None:
         """Return the execution with an idempotency key, or None if there is none."""
         row = await self._session.get(ExecutionRow, key)
-        return None if row is None else Execution.model_validate_json(row.document)
+        return None if row is None else self._parse(Execution, row.document)
 
     async def begin(self, execution: Execution) -> Execution | None:
         """Store a new execution and return None.
@@ -31,7 +32,7 @@ class Executions(Repository):
                 resource=execution.resource,
                 outcome=execution.outcome,
                 begun_at=execution.begun_at,
-                document=execution.model_dump_json(),
+                document=self._dump(execution, hide_execution),
             )
         )
         await self._session.flush()
@@ -46,11 +47,11 @@ class Executions(Repository):
         row = await self._session.get(ExecutionRow, execution.key)
         if row is None:
             raise LookupError(f"no execution {execution.key!r} was begun")
-        known = Execution.model_validate_json(row.document)
+        known = self._parse(Execution, row.document)
         if known.receipt is not None:
             return known
         row.outcome = execution.outcome
-        row.document = execution.model_dump_json()
+        row.document = self._dump(execution, hide_execution)
         await self._session.flush()
         return execution
 

@@ -9,6 +9,7 @@ from sqlmodel import col
 from incident_commander.core.base import IncidentId
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.oncall.notification import CALL_PREFIX, Notification, NotifiedState
+from incident_commander.core.privacy.needed_secrets import hide_message
 from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.privacy.webhook_urls import hide_earlier_webhook_urls
 
@@ -29,7 +30,7 @@ class Outbox(Repository):
 
     async def add(self, notification: Notification) -> int:
         """Store a message until it is sent, and return its number."""
-        row = {"incident_id": notification.incident_id, "document": notification.model_dump_json()}
+        row = {"incident_id": notification.incident_id, "document": self._dump(notification, hide_message)}
         number: int = (await self._session.execute(_ADD, row)).scalar_one()
         return number
 
@@ -48,7 +49,7 @@ class Outbox(Repository):
     async def update(self, number: int, notification: Notification) -> None:
         """Store a message's remaining deliveries, or delete it if there are none."""
         if notification.deliveries:
-            await self._session.execute(_UPDATE, {"number": number, "document": notification.model_dump_json()})
+            await self._session.execute(_UPDATE, {"number": number, "document": self._dump(notification, hide_message)})
         else:
             await self._session.execute(_DELETE, {"number": number})
 
@@ -67,12 +68,11 @@ class Outbox(Repository):
 
     async def _read(self, *conditions: ColumnElement[bool]) -> dict[int, Notification]:
         query = select(_OUTBOX.c.id, _OUTBOX.c.document).where(*conditions).order_by(_OUTBOX.c.id)
-        return {number: _notification(document) for number, document in await self._session.execute(query)}
+        return {number: self._parse_message(document) for number, document in await self._session.execute(query)}
 
-
-def _notification(document: str) -> Notification:
-    """Parse a stored message, unless this process still holds it. Health checks read the whole outbox."""
-    return _parsed.get(document) or _parsed.setdefault(document, _mask(Notification.model_validate_json(document)))
+    def _parse_message(self, document: str) -> Notification:
+        """Parse a stored message, unless this process still holds it. Health checks read the whole outbox."""
+        return _parsed.get(document) or _parsed.setdefault(document, _mask(self._parse(Notification, document)))
 
 
 def _mask(message: Notification) -> Notification:

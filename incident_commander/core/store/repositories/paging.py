@@ -13,6 +13,7 @@ from incident_commander.core.base import Fingerprint, IncidentId, JsonObject
 from incident_commander.core.event import EventKind
 from incident_commander.core.incident import SELF_TEST_PREFIX, Incident
 from incident_commander.core.oncall.notification import NotifiedState
+from incident_commander.core.privacy.encrypted_fields import decrypt_fields
 from incident_commander.core.privacy.masking import ORIGINALS
 
 from ..masked_values import MaskingRepository, may_have_originals
@@ -149,7 +150,7 @@ class PagingFacts(MaskingRepository):
         masked_alerts: list[tuple[Fingerprint, JsonObject]] = []
         for incident_id, sequence, kind, actor, at, document in rows:
             try:
-                payload, originals = self._masked.mask_payload(kind, from_json(document))
+                payload, originals = self._masked.mask_payload(kind, decrypt_fields(from_json(document), self._cipher))
                 facts.append(PagingEvent(incident_id, sequence, kind, actor, datetime.fromisoformat(at), payload))
             except (ValueError, TypeError, AttributeError) as error:
                 log.error("sequence=<%s>, error=<%s> | a ledger event cannot be read", sequence, error)

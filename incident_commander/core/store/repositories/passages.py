@@ -8,6 +8,7 @@ from sqlmodel import col
 from incident_commander.core.base import IncidentId, RunId
 from incident_commander.core.fixes.policy import PastAction
 from incident_commander.core.incident import SELF_TEST_PREFIX
+from incident_commander.core.privacy.needed_secrets import hide_arguments
 
 from ..repository import Repository
 from ..tables import PassageRow
@@ -26,7 +27,7 @@ class Passages(Repository):
                 practice_run=practice_run,
                 incident_id=past.incident_id,
                 at=past.at,
-                document=past.model_dump_json(),
+                document=self._dump(past, hide_arguments),
             )
         )
         await self._session.flush()
