@@ -82,9 +82,7 @@ class ModelAnswers:
 
     async def _answer(self, record: IncidentRecord, inquiry: Inquiry, show: Callable[[ModelReply], None]) -> ModelReply:
         incident, investigator = record.incident, self._investigations.investigator
-        asked = Asked.about("communication", incident)
-        if incident.ended_at is not None:  # A question about a past outage can wait.
-            asked = replace(asked, is_urgent=False)
+        asked = _build_caller(incident)
         answerer = Answerer(investigator.chat, self._investigations.guard)
         problems: list[str] = []
         async with contextlib.AsyncExitStack() as stack:
@@ -127,3 +125,9 @@ class ModelAnswers:
             hosts = tuple(each.without_diffs() for each in case.observations.hosts)
             case = replace(case, observations=replace(case.observations, hosts=hosts))
         return await screen_case(self._investigations.guard, asked, case)
+
+
+def _build_caller(incident: Incident) -> Asked:
+    """Return the caller for a question. One about an incident that has ended cannot use the reserved budget."""
+    asked = Asked.about("communication", incident)
+    return asked if incident.ended_at is None else replace(asked, is_urgent=False)

@@ -36,7 +36,7 @@ def is_wanted(record: IncidentRecord) -> bool:
         return True
     if is_investigated_on_request(record.incident):
         return _has_unfinished_request(record, last_start)
-    if last_start > opened and _has_become_urgent(record):
+    if _has_become_urgent(record, last_start):
         return True
     if _automatic_since(record, 0) >= MAX_AUTOMATIC:
         # A person's order cannot start a loop, so the model may always react to its failure.
@@ -138,9 +138,9 @@ def _has_unfinished_request(record: IncidentRecord, last_start: int) -> bool:
     return (was_interrupted or any(_failed_fixes(record, last_start))) and _automatic_since(record, 0) < MAX_AUTOMATIC
 
 
-def _has_become_urgent(record: IncidentRecord) -> bool:
+def _has_become_urgent(record: IncidentRecord, last_start: int) -> bool:
     """Return whether the last investigation found no answer without the reserved budget, which is now available."""
-    if record.incident.severity not in URGENT or not record.model_investigations:
+    if record.incident.severity not in URGENT or last_start <= _sequence(record.reopened):
         return False
     last = record.model_investigations[-1]
     return not (last.was_urgent or last.is_decided)
