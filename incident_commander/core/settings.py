@@ -709,8 +709,8 @@ class Settings(BaseSettings):
     )
     slack_approvers: list[str] = Field(
         default=[],
-        description="A list of the IDs of the Slack users who may press buttons and ask questions. If unset, "
-        "everybody who sees the message is allowed to.",
+        description="A list of the IDs of the Slack users who act as approvers without a linked account. "
+        "Other users need one.",
     )
     disabled_plugins: list[str] = Field(
         default=[],

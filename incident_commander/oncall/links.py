@@ -28,9 +28,11 @@ class Links:
     Args:
         seal: Returns the installation's HMAC of a message, in hex.
         base: The URL of the API.
+        count_revocations: Returns how often a person's account was revoked. Each revocation ends their earlier links.
     """
 
-    def __init__(self, seal: Callable[[bytes], str], base: str) -> None:
+    def __init__(self, seal: Callable[[bytes], str], base: str, count_revocations: Callable[[str], int]) -> None:
+        self._count_revocations = count_revocations
         self._seal = seal
         self._base = base
 
@@ -43,7 +45,7 @@ class Links:
         """Return the person for whom a link was created.
 
         Raises:
-            BadLink: The link was altered or has expired, or its person has been removed from the routes file.
+            BadLink: The link was altered or has expired, or its person was revoked or removed from the routes file.
         """
         return self._person(b"acknowledge", incident_id, token, people, now)
 
@@ -69,11 +71,13 @@ class Links:
             each for each in people if hmac.compare_digest(self._signature(purpose, subject, each, expiry), signature)
         )
         if (person := next(matching, None)) is None:
-            raise BadLink("This link is not valid. Check that you copied all of it.")
+            raise BadLink("This link is not valid. Check that you copied all of it, and that you still have access.")
         if datetime.fromtimestamp(int.from_bytes(expiry), UTC) < now:
             raise BadLink("This link has expired. Use the link in a newer message, or sign in.")
         return person
 
     def _signature(self, purpose: bytes, subject: str, person: str, expiry: bytes) -> bytes:
-        message = purpose + b"\0" + expiry + repr((subject, person)).encode()
+        revocations = self._count_revocations(person)
+        signed = (subject, person, revocations) if revocations else (subject, person)
+        message = purpose + b"\0" + expiry + repr(signed).encode()
         return bytes.fromhex(self._seal(message))[:_SIGNATURE_BYTES]

@@ -82,7 +82,9 @@ class Notifications:
         self._database = database
         self.routing = routing
         self.page = page
-        self.links = Links(database.seal, api or page.removesuffix("/ops"))
+        self.links = Links(
+            database.seal, api or page.removesuffix("/ops"), lambda person: routing.directory.count_revocations(person)
+        )
         self.sent_pages = SentPages(database, api or page.removesuffix("/ops"))
         self.phone_health = PhoneHealth(database, routing)
         self.message_text = message_text or MessageText()

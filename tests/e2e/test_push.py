@@ -83,6 +83,10 @@ def paging(push, tmp_path_factory):
     server = Server(folder)
     try:
         server.start(IC_NOTIFY_FILE=str(folder / "routes.toml"), IC_PUSH_SERVICES=json.dumps([push.url]))
+        # With another admin, the tests can reset their own admin accounts.
+        link = server.act("POST", "/api/people", {"name": "Owner", "roles": ["admin"]}).json()["url"]
+        accepted = {"invitation": link.split("=")[-1], "password": "a long enough password"}
+        server.act("POST", "/api/session/invitation", accepted).raise_for_status()
         yield server
     finally:
         server.stop()
@@ -97,7 +101,8 @@ def viewer(paging, browser):
 
 def account_page(server, viewer, push, name, width, role="admin"):
     """Sign in to a new account, in a browser whose push service is the one on the loopback interface."""
-    invitation = server.act("POST", "/api/people", {"name": name, "roles": [role]}).json()["url"].split("=")[-1]
+    invited = server.act("POST", "/api/people", {"name": name, "roles": [role], "reset": True})
+    invitation = invited.json()["url"].split("=")[-1]
     page = viewer.open("/ops/account", width=width, hydrated=False)
     page.context.grant_permissions(["notifications"])
     page.add_init_script(SUBSCRIBE % json.dumps(push.subscription()))
@@ -228,6 +233,9 @@ def test_an_admin_confirms_an_invitation_that_disables_a_device(paging, viewer, 
     dialog = press(admin, "Invite")
     dialog.get_by_label("Name or email").fill("dora")
     press(admin, "Create invitation")
+    expect(dialog).to_contain_text("This name is taken.")
+    dialog.get_by_label("Reset the account").check()
+    press(admin, "Create invitation")
     expect(dialog).to_contain_text("A new invitation disables the push devices of Dora (Chrome on Linux).")
     assert page.request.get(f"{paging.url}/api/session").json()["name"] == "Dora"
     assert axe(admin) == []
@@ -267,7 +275,8 @@ def test_a_new_invitation_works_once_and_the_pages_show_the_expired_device(pagin
     page = account_page(paging, viewer, push, "Ana", 390)
     press(page, "Add this device")
     expect(page.locator("#notice")).to_contain_text("This device was added")
-    link = paging.act("POST", "/api/people", {"name": "Ana", "roles": ["admin"]}).json()["url"].removeprefix(paging.url)
+    invited = paging.act("POST", "/api/people", {"name": "Ana", "roles": ["admin"], "reset": True})
+    link = invited.json()["url"].removeprefix(paging.url)
     page = viewer.open(link, width=390, hydrated=False)
     expect(page.get_by_label("Account name")).to_have_value("Ana")
     assert axe(page) == []

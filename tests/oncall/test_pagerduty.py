@@ -17,6 +17,7 @@ from fastapi import FastAPI
 from pydantic import SecretStr
 
 from incident_commander.alerts import Intake, parse_alertmanager
+from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import IncidentId
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database
@@ -27,6 +28,7 @@ from incident_commander.oncall.channels import Message, create_channels
 from incident_commander.oncall.channels.pagerduty import fetch_pagerduty_alert_keys
 from incident_commander.oncall.decisions.watcher import Watcher
 from incident_commander.oncall.delivery import attempts, pacing
+from incident_commander.oncall.routes.directory import PagingAccount
 from incident_commander.oncall.routes.routing import Routing
 from incident_commander.web.api.pagerduty_webhook import build_pagerduty_webhook_router
 from incident_commander.web.api.problems import map_errors
@@ -50,6 +52,7 @@ class Linked:
     def __init__(self, database: Database, server: JsonServer) -> None:
         self.database, self.server = database, server
         self.manual = ManualControl(database, AsyncMock())
+        self.routing = Routing(())
 
     async def look(self) -> None:
         watcher = Watcher(self.database, Routing(create_channels([CHANNEL], "")), "", lambda: None)
@@ -79,7 +82,7 @@ class Linked:
     async def post(self, body: bytes, secret: bytes = b"secret") -> httpx.Response:
         keys = partial(fetch_pagerduty_alert_keys, self.server.url, SecretStr("token"))
         webhooks = PagerDutyWebhooks(
-            self.database, self.manual, [SecretStr(""), SecretStr("secret")], keys, Routing(())
+            self.database, self.manual, [SecretStr(""), SecretStr("secret")], keys, self.routing
         )
         app = FastAPI()
         map_errors(app)
@@ -105,6 +108,15 @@ async def linked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterat
         monkeypatch.setitem(PAGERDUTY_API_LOOKUP, "us", f"{server.url}/v2/enqueue")
         async with opened(tmp_path) as database:
             yield Linked(database, server)
+
+
+async def test_the_role_and_the_revocation_of_an_account_apply_in_pagerduty(linked: Linked) -> None:
+    await breaks(linked.database, ONE)
+    await linked.routing.replace_accounts([PagingAccount("Ana", Rights(), is_revoked=True)])
+    assert await linked.ignores(event("acknowledged"))
+    await linked.routing.replace_accounts([PagingAccount("Ana", Rights.of(["viewer"], {}))])
+    assert await linked.ignores(event("resolved"))
+    assert not await linked.ignores(event("acknowledged"))
 
 
 async def test_taking_acknowledges_once_and_an_incident_that_comes_back_pages_again(linked: Linked) -> None:

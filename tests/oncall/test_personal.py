@@ -160,7 +160,9 @@ async def test_an_update_that_waits_only_for_an_expired_device_is_dropped(shop):
 async def test_a_new_invitation_expires_devices_and_keeps_addresses(shop):
     await shop.personal.put_template("SMS", SMS, "admin")
     await shop.personal.add_address(ANA, "SMS", "+14155550123")
-    await shop.accounts.accept(await shop.accounts.invite(ANA, "responder", "admin"), "a long enough password")
+    await shop.accounts.accept(
+        await shop.accounts.invite(ANA, "responder", "admin", resets=True), "a long enough password"
+    )
     await shop.personal.load()
     assert shop.routing.channels_of("ana") == ("ana: json://ana.example", "ana: SMS (personal)")
     (expired,) = shop.personal.list_expired_devices(ANA)

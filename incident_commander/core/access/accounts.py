@@ -1,7 +1,7 @@
 """Manages accounts: invitations, roles, passwords, sessions and tokens. Changes are recorded in the ledger."""
 
 import secrets
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
@@ -12,8 +12,9 @@ from ..store.encrypted import EncryptedValues
 from ..store.keys import KeyFamily, PresenceMarker
 from ..store.repositories.accounts import Account, Credential
 from ..store.repositories.personal_channels import expire_devices, put_encrypted_channels
+from ..texts.wording import join_with_and
 from .authenticator import MAX_NAME_LENGTH, Operator, Unauthenticated
-from .holders import list_account_roles, list_approvers
+from .holders import holders, list_account_roles, list_approvers
 from .passwords import hash_password
 from .rights import RIGHTS, Forbidden, Rights, Teams, parse_roles
 from .token import hash_token
@@ -39,6 +40,10 @@ class BadAccount(ValueError):
     """Raised when a change to an account is invalid. The message gives the reason."""
 
 
+class NameTaken(BadAccount):
+    """Raised when an invitation would replace an account, and no reset was asked for."""
+
+
 @dataclass(frozen=True, slots=True)
 class Accounts:
     """The accounts of an installation. Methods raise BadAccount, BadRole or BadPassword for invalid arguments."""
@@ -61,14 +66,38 @@ class Accounts:
             accounts = await unit.accounts.all()
         return list_approvers(accounts, service, named_by_policy, self.teams, self.group_roles, is_written=is_written)
 
-    async def invite(self, name: str, roles: str, by: str, *, is_confirmed: bool = True) -> str:
-        """Create an account and return the invitation secret.
+    async def invite(
+        self,
+        name: str,
+        roles: str,
+        by: str,
+        *,
+        resets: bool = False,
+        is_confirmed: bool = True,
+        on_server: bool = False,
+    ) -> str:
+        """Create an account, or give a revoked one back, and return the invitation secret.
 
-        If the account already exists, its password, sessions and tokens are deleted, and its push devices expire.
-        `is_confirmed` says whether `by` has a fresh sign-in or works on the server.
+        Args:
+            resets: Whether an existing account may be replaced. Its password, sessions and tokens are then deleted,
+                and its push devices expire.
+            is_confirmed: Whether `by` has a fresh sign-in or works on the server.
+            on_server: Whether `by` uses the server's command line. Only that can reset the last admin's password,
+                because it still works if the link is lost.
+
+        Raises:
+            NameTaken: An account has this name in any letter case, and `resets` is false.
         """
         account = Account(name=_line("name", name), roles=parse_roles(roles, self.teams))
         async with self.database.write() as unit:
+            accounts = await unit.accounts.all()
+            namesakes = (other for other in accounts if other.name.casefold() == account.name.casefold())
+            if stored := await unit.accounts.get(account.name) or next(namesakes, None):
+                if not (resets or stored.revoked or is_renewable(stored, account.name, account.roles)):
+                    raise NameTaken(f"This name is taken. Choose another one, or reset the account of {stored.name}")
+                account = account.updated({"name": stored.name, "past_revocations": stored.revocations})
+                if not (on_server and self.rights_of(account).has("administer")):
+                    self.require_remaining_admin(accounts, [account])
             await self._replace(unit, account)
             await self._note_confirmation(unit, account, is_confirmed=is_confirmed)
             await record_access_change(unit, by, account.name, "invited", ", ".join(account.roles))
@@ -134,6 +163,7 @@ class Accounts:
         async with self.database.write() as unit:
             before = await _existing(unit, name)
             account = before.updated({"roles": parse_roles(roles, self.teams)})
+            self.require_remaining_admin(await unit.accounts.all(), [account])
             await unit.accounts.put(account)
             if is_confirmed or not self.rights_of(before).has("administer"):
                 await self._note_confirmation(unit, account, is_confirmed=is_confirmed)
@@ -144,22 +174,46 @@ class Accounts:
         """Revoke a person's access and delete their sessions and tokens. Only a new invitation restores access."""
         async with self.database.write() as unit:
             before = await _existing(unit, name)
-            account = Account(name=before.name, subject=before.subject, revoked=True)
+            account = build_revoked_account(before)
+            self.require_remaining_admin(await unit.accounts.all(), [account])
             await self._replace(unit, account)
             await record_access_change(unit, by, account.name, "revoked")
         return account
 
     async def configure(self, unit: Unit, name: str, roles: Sequence[str], by: str, *, is_revoked: bool) -> None:
-        """Create an account without a password, set its validated roles or revoke it, in the caller's transaction."""
+        """Create an account without a password, set its validated roles or revoke it, in the caller's transaction.
+
+        The caller checks that an admin remains after all its changes.
+        """
         stored = await unit.accounts.get(name)
+        account = build_configured_account(stored or Account(name=name), roles, is_revoked=is_revoked)
         if is_revoked:
-            await self._replace(unit, Account(name=name, subject=stored.subject if stored else "", revoked=True))
+            await self._replace(unit, account)
             await record_access_change(unit, by, name, "revoked")
-            return
-        account = (stored or Account(name=name)).updated({"roles": tuple(roles), "revoked": False})
-        if account != stored:
+        elif account != stored:
             await unit.accounts.put(account)
             await record_access_change(unit, by, name, "roles set", ", ".join(roles))
+
+    def require_remaining_admin(self, accounts: Sequence[Account], changed: Sequence[Account]) -> None:
+        """Raise BadAccount if storing the changed accounts would leave no admin for all services.
+
+        An admin who cannot sign in yet does not replace one who can. Call this in the transaction that stores them.
+        """
+        after = {account.name.lower(): account for account in (*accounts, *changed)}.values()
+        for find_admins in (self._list_working_admins, self._list_admins):
+            if (admins := find_admins(accounts)) and not find_admins(after):
+                raise BadAccount(
+                    f"this would leave no admin, because {join_with_and(admins)} would lose that access; first make "
+                    "somebody else an admin for all services, and let them sign in"
+                )
+
+    def _list_admins(self, accounts: Iterable[Account]) -> list[str]:
+        return holders(accounts, "administer", (), self.teams, self.group_roles)
+
+    def _list_working_admins(self, accounts: Iterable[Account]) -> list[str]:
+        return [
+            account.name for account in accounts if account.has_joined and self.rights_of(account).has("administer")
+        ]
 
     async def set_password(self, operator: Operator, password: str) -> None:
         """Change the operator's password and end their other sessions."""
@@ -213,6 +267,23 @@ class Accounts:
             await expire_devices(unit.values, EncryptedValues(self.database, unit), account.name, reason)
         ever = await unit.accounts.credentials(account.name, datetime.fromtimestamp(0, UTC))
         await unit.accounts.remove(*(each.digest for each in ever))
+
+
+def is_renewable(account: Account, name: str, roles: Sequence[str]) -> bool:
+    """Return whether an invitation with this name and these roles takes nothing from an account that exists."""
+    return not account.has_joined and account.name == name and set(account.roles) in (set(), set(roles))
+
+
+def build_revoked_account(account: Account) -> Account:
+    """Return what is left of an account after its revocation."""
+    return Account(name=account.name, subject=account.subject, revoked=True, past_revocations=account.past_revocations)
+
+
+def build_configured_account(stored: Account, roles: Sequence[str], *, is_revoked: bool) -> Account:
+    """Return an account as an entry of the configuration file leaves it."""
+    if is_revoked:
+        return build_revoked_account(stored)
+    return stored.updated({"roles": tuple(roles), "revoked": False, "past_revocations": stored.revocations})
 
 
 async def issue_credential(

@@ -105,7 +105,7 @@ class Identity:
         async with self._database.read() as unit:
             account = await unit.accounts.get(name.strip())
         if not await is_password(password, account.password_hash if account else "") or account is None:
-            raise Unauthenticated("password", "the name or the password is wrong", "an admin can invite you again")
+            raise Unauthenticated("password", "the name or the password is wrong", "an admin can reset your password")
         self._guesses.give_back(client)
         return account
 

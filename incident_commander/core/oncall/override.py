@@ -6,7 +6,7 @@ from ..base import UtcDatetime, Value
 class Override(Value):
     """A temporary change of who is on call, from `starts_at` until `ends_at`.
 
-    This is the payload of `override.set` and `override.removed`.
+    This is the payload of `override.set` and `override.removed`, which leaves out the reason.
 
     Attributes:
         replaces: The only person who is taken off call. If it is null, everybody who is scheduled is replaced.
@@ -26,8 +26,7 @@ class Override(Value):
     def summary(self) -> str:
         """A sentence that states the person on call, the schedule and the period."""
         times = f"from {self.starts_at:%Y-%m-%d %H:%M} to {self.ends_at:%Y-%m-%d %H:%M} UTC"
-        reason = f": {self.reason}" if self.reason else ""
-        return f"{self.person} is on call for {self.schedule}{self.in_place_of} {times}{reason}"
+        return f"{self.person} is on call for {self.schedule}{self.in_place_of} {times}"
 
     @property
     def in_place_of(self) -> str:

@@ -198,7 +198,6 @@ class Approvals:
         arguments: dict[str, Argument] | None = None,
         shown: str | None = None,
         responder: Responder | None = None,
-        may_answer_proposal: bool = True,
         steps: int | None = None,
         reviewer: Reviewer | None = None,
         requested_at: datetime | None = None,
@@ -207,8 +206,7 @@ class Approvals:
 
         `shown` is the `disagreement_key` of the request that the person saw. None stands for the current request.
         A person's approval also acknowledges the part that belongs to `responder`, unless somebody has done so.
-        An approval of a model's proposal never covers a class. `may_answer_proposal` is False if the answer comes
-        from a Slack channel in which everybody can press the buttons. `steps` is the number of steps that a program
+        An approval of a model's proposal never covers a class. `steps` is the number of steps that a program
         knows the plan to have. It is None if the person answers on a page or message that shows them all.
         `reviewer` is given only by the page that shows a written fix, which nothing else can approve.
         `requested_at` is the time of the request that a message shows. A newer request may have other warnings.
@@ -227,7 +225,7 @@ class Approvals:
         option = next((each for each in list_open_options(record) if each.request.plan == plan), None)
         if option is None:
             return _check_repeated(record, plan, answer, reviewer)
-        _check_answerable(record, option, by, now, may_answer_proposal=may_answer_proposal)
+        _check_answerable(record, option, by, now)
         _check_role(option.plan, scope, responder)
         despite = compute_warning_key(record, option)
         if answer == "approved":
@@ -357,9 +355,7 @@ async def acknowledge_for_order(database: Database, routing: Routing, order: Ord
     await acknowledge_for_approver(database, routing, incident, approver, "ordered a fix")
 
 
-def _check_answerable(
-    record: IncidentRecord, option: ApprovalOption, by: str, now: datetime, *, may_answer_proposal: bool
-) -> None:
+def _check_answerable(record: IncidentRecord, option: ApprovalOption, by: str, now: datetime) -> None:
     """Check that an open option has not expired, and that this person may answer it."""
     incident_id, request = record.incident.id, option.request
     if request.expires_at <= now:
@@ -368,10 +364,6 @@ def _check_answerable(
             f"{text.format_utc_date_time(request.expires_at)}; handle the incident manually"
         )
     _check_approver(record, option.approvers, by)
-    if option.proposal is not None and not may_answer_proposal:
-        raise NotPermitted(
-            "a model's proposal can be answered in Slack only if IC_SLACK_APPROVERS is set; use the incident's page"
-        )
 
 
 def _check_role(plan: Plan, scope: str, responder: Responder | None) -> None:

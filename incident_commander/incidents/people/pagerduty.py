@@ -14,6 +14,7 @@ from pydantic import (
 
 from incident_commander.core.base import IncidentId, UtcDatetime
 from incident_commander.core.event import Event
+from incident_commander.core.incident import Incident
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import reopens_incident
 from incident_commander.core.store import Database
@@ -137,8 +138,27 @@ class PagerDutyWebhooks:
         keys = [event.data.incident_key] if event.data.incident_key else await self._alert_keys(event.data.id)
         async with self._database.read() as unit:
             found = [await unit.incidents.find(IncidentId(key)) for key in keys if key.isprintable()]
-        outcomes = [await self._apply(event, each.id) for each in found if each and each.traits.staffed]
+        outcomes = [
+            self._explain_refusal(event, incident) or await self._apply(event, incident.id)
+            for incident in found
+            if incident and incident.traits.staffed
+        ]
         return "; ".join(outcomes) or "ignored: it was not triggered by this installation"
+
+    def _explain_refusal(self, event: WebhookEvent, incident: Incident) -> str:
+        """Return why the account of a PagerDuty user forbids an event, or an empty string if it does not.
+
+        PagerDuty's own roles decide for a user who has no account here.
+        """
+        if event.agent is None or not event.person:
+            return ""
+        names = filter(None, (event.agent.id, event.agent.summary))
+        account = next(filter(None, map(self._routing.directory.account_of, names)), None)
+        if account is None:
+            return ""
+        if event.event_type == "incident.resolved" and not account.rights.has("respond", incident.established_services):
+            return f"ignored: {account.name} needs the responder role for a service of {incident.id}"
+        return f"ignored: the access of {account.name} was revoked" if account.is_revoked and event.holder else ""
 
     async def _apply(self, event: WebhookEvent, incident_id: IncidentId) -> str:
         async with self._database.read() as unit:

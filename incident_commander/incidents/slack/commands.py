@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pydantic import BaseModel, Field, ValidationError
 
 from incident_commander.alerts import Intake, Overloaded
-from incident_commander.core.access.rights import Forbidden, Rights
+from incident_commander.core.access.rights import Forbidden
 from incident_commander.core.alert import SEVERITIES
 from incident_commander.core.oncall.slack_names import format_slack_name
 from incident_commander.core.store import Database, UnknownIncident
@@ -19,6 +19,7 @@ from ..people.assignees import UnknownPerson
 from ..people.declaring import Declaration, record_declaration
 from ..people.permission import parse_incident_reference
 from ..people.responders import ResponderAsked, add_responder
+from .users import SlackUser
 
 _WORD = r"""(?:["“][^"”]+["”]|\S+)"""
 """One word, or several in quotation marks."""
@@ -53,16 +54,18 @@ class SlashCommand(BaseModel):
 
 @dataclass(frozen=True, slots=True)
 class SlashCommands:
-    """Runs slash commands. `ops` is the URL of /ops."""
+    """Runs the slash commands of one user. `ops` is the URL of /ops."""
 
     database: Database
     intake: Intake
     routing: Routing
     ops: str
+    user: SlackUser
 
     async def run(self, sent: SlashCommand) -> str:
         """Run a command, and return the reply. The reply to an unknown command explains the usage."""
         try:
+            self.user.require_role()
             if found := _DECLARE.fullmatch(sent.typed):
                 return await self._declare(sent, *found.groups(""))
             if found := _PAGE.fullmatch(sent.typed):
@@ -83,7 +86,7 @@ class SlashCommands:
                 "description": description,
             }
         )
-        rights = self._rights(sent)
+        rights = self.user.rights
         if not rights.has("respond", [asked.service]):
             raise Forbidden(f"your account needs the responder role for {asked.service}")
         is_limited = not rights.has("respond")
@@ -99,12 +102,9 @@ class SlashCommands:
         )
         async with self.database.read() as unit:
             services = (await unit.incidents.get(key)).established_services
-        if not self._rights(sent).has("respond", services):
+        if not self.user.rights.has("respond", services):
             raise Forbidden("your account needs the responder role for a service of this incident")
         return (await add_responder(self.database, self.routing, key, sent.by, asked)).notice
-
-    def _rights(self, sent: SlashCommand) -> Rights:
-        return self.routing.directory.find_rights(sent.user_id, sent.user_name)
 
 
 def _strip_quotes(word: str) -> str:

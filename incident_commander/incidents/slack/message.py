@@ -124,10 +124,9 @@ def build_approval_message(
 
 
 def build_proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
-    """Build the message that reports a model's proposal which cannot be answered in Slack."""
+    """Build the message that reports a written fix, which cannot be answered in Slack."""
     subject = f"Approval requested{_FOR_PROPOSAL}: {asked.text}"
     value = json.dumps({"incident_id": asked.incident_id})
-    elsewhere = "Approve or deny it on the incident's page. To answer proposals in Slack, set IC_SLACK_APPROVERS."
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain(subject[:HEADER_CHARACTERS])},
         _link(page, asked.incident_id, asked.title, asked.severity),
@@ -136,7 +135,7 @@ def build_proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
             for told in (_list_harms(asked), asked.steps and _list_steps(asked))
             if told
         ),
-        _section(NEEDS_REVIEW if asked.written_fix else elsewhere),
+        _section(NEEDS_REVIEW),
         _reason_field("close"),
         {"type": "actions", "block_id": "answer", "elements": _take_and_close(value)},
     ]

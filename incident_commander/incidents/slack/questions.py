@@ -50,8 +50,7 @@ class SlackAsking:
     A request is recorded as posted only after Slack has accepted it. If the process dies between these steps, the
     request is posted again, because a duplicate is better than a missing request.
 
-    Each option of a request has its own message. That of a model's proposal can be answered only if `offers_proposals`
-    is set, which requires a list of the Slack users who may answer.
+    Each option of a request has its own message.
     """
 
     def __init__(
@@ -63,10 +62,8 @@ class SlackAsking:
         look_seconds: float = LOOK_SECONDS,
         pause_seconds: float = PAUSE_SECONDS,
         *,
-        offers_proposals: bool = False,
         message_text: MessageText | None = None,
     ) -> None:
-        self._offers_proposals = offers_proposals
         self._database = database
         self._pending = pending
         self._slack = slack
@@ -155,7 +152,7 @@ class SlackAsking:
             await retry_during_outage(partial(self._record, key, asked, posted))
 
     async def _message(self, asked: PendingApproval, request: PendingApproval) -> JsonObject:
-        if asked.written_fix or (asked.proposed_by == "model" and not self._offers_proposals):
+        if asked.written_fix:
             return build_proposal_notice(asked, self._page)
         async with self._database.read() as unit:
             incident = await unit.incidents.find(asked.incident_id)

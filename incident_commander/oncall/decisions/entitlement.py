@@ -34,10 +34,15 @@ class Entitlement:
     routing: Routing
     responder: Responder
 
+    async def was_paged(self, incident_id: IncidentId) -> bool:
+        """Return whether a route or a request for a responder has paged this person."""
+        _, plan, _ = await load_paging_state(self.database, self.routing, incident_id)
+        return self._is_paged_by(plan)
+
     async def to_respond(self, incident_id: IncidentId, *, only_acknowledges: bool) -> None:
         """Check the role of somebody who has not signed in. Whoever was paged may acknowledge without it."""
         incident, plan, _ = await load_paging_state(self.database, self.routing, incident_id)
-        was_paged = find_own_chains(plan, self.responder) or compute_responder_share(plan, self.responder).answers
+        was_paged = self._is_paged_by(plan)
         if not (self.responder.may_respond_to(incident.established_services) or (only_acknowledges and was_paged)):
             raise Forbidden("your account needs the responder role for a service of this incident")
 
@@ -95,6 +100,9 @@ class Entitlement:
             is_changed = (await unit.incidents.get(incident_id)).severity != severity
         if is_changed:  # the form for the title also sends the severity
             await self._check(incident_id, f"change the severity to {severity}", affected)
+
+    def _is_paged_by(self, plan: PagingPlan) -> bool:
+        return bool(find_own_chains(plan, self.responder) or compute_responder_share(plan, self.responder).answers)
 
     def _firing(self, plan: PagingPlan, _: PagingHistory) -> Iterable[Condition]:
         return (episode.condition for _, episode in find_foreign_alerts(plan, self.responder))

@@ -75,17 +75,18 @@ class Responder:
         return cls(name, routing.channels_of(name), services)
 
     @classmethod
-    def recognise_person(cls, routing: Routing, name: str, *aliases: str) -> Responder:
-        """Return the responder for a person who has not signed in. If they have an account, its role applies.
+    def recognise_person(cls, routing: Routing, name: str) -> Responder:
+        """Return the responder for a person who answers a message that was sent to them, and has not signed in.
+
+        If they have an account, its role applies. Without any role, they can acknowledge only their own pages.
 
         Raises:
-            Forbidden: Their account was revoked, or has lost all its roles.
+            Forbidden: Their account was revoked.
         """
-        names = aliases or (name,)
-        rights = routing.directory.find_rights(*names)
-        if not rights.held:
+        account = routing.directory.account_of(name)
+        if account is not None and account.is_revoked:
             raise Forbidden("your account has no access any more")
-        return cls(name, routing.channels_of(*names), rights.within("respond"), approves_for=rights.within("approve"))
+        return cls.person(routing, name, account.rights.within("respond") if account else None)
 
     def may_respond_to(self, services: Iterable[str]) -> bool:
         """Return whether the responder's role covers at least one of the services."""

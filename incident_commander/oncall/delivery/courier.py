@@ -322,8 +322,8 @@ class Courier:
 
         A page to a removed channel counts as failed, so that the escalation moves on to its next recipient. Any other
         message is sent to the current recipients, unless it still has another channel. A message that is not urgent is
-        dropped if it waited only for personal channels, because it was meant for their owners. So is any message
-        about a self-test.
+        dropped if it waited only for personal channels or revoked people, because it was meant for them. So is any
+        message about a self-test.
         """
         channels, paged = self._routing.channels, set[IncidentId]()
         async with self._database.write(urgent=True) as unit:
@@ -335,7 +335,7 @@ class Courier:
                 for delivery in (each for each in gone if each.pages):
                     await note_pages(unit, notification.incident_id, delivery, now, delivered=False)
                     paged.add(notification.incident_id)
-                is_dropped = not notification.urgent and all(_PERSONAL.search(each.channel) for each in gone)
+                is_dropped = not notification.urgent and all(map(self._was_private, gone))
                 is_dropped |= notification.incident_id.startswith(SELF_TEST_PREFIX)
                 if not (left or is_dropped or notification.acknowledging or any(each.pages for each in gone)):
                     names = self._routing.recipients(RouteCriteria(notification.severity), now).first
@@ -346,6 +346,9 @@ class Courier:
                     )
                 await unit.outbox.update(number, notification.updated({"deliveries": tuple(left)}))
         self._paged(paged)
+
+    def _was_private(self, delivery: Delivery) -> bool:
+        return bool(_PERSONAL.search(delivery.channel)) or self._routing.directory.was_revoked_channel(delivery.channel)
 
 
 async def _run_and_log_errors(channel: Channel, work: Callable[[], Awaitable[None]]) -> None:

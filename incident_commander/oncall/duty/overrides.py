@@ -179,8 +179,7 @@ def _effects_of_adding(before: Routing, override: Override, now: datetime) -> tu
     rotation = before.on_call.schedules[override.schedule].backup_of
     if rotation and any(override.person in turn.people for turn in comparison.after.turns(rotation)):
         warnings.append(f"The override does not apply while {override.person} is on call for {rotation}.")
-    cause = f"{override.by} added an override{': ' + override.reason if override.reason else '.'}"
-    notices = write_shift_notices(cause, comparison.shifts, now)
+    notices = write_shift_notices(f"{override.by} added an override.", comparison.shifts, now)
     notices.setdefault(override.person, f"{override.by} added an override: {override.summary}")
     return warnings, notices
 

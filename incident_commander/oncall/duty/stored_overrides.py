@@ -52,4 +52,4 @@ async def store_overrides(unit: Unit, overrides: Iterable[Override], now: dateti
 
 def build_override_payload(override: Override) -> JsonObject:
     """Return the payload of the ledger events `override.set` and `override.removed`."""
-    return override.model_dump(mode="json", exclude_none=True)  # workers of an earlier version reject unknown fields
+    return override.model_dump(mode="json", exclude_none=True, exclude={"reason"})  # The reason can be private.

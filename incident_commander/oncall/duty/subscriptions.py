@@ -5,6 +5,7 @@ import json
 import logging
 import secrets
 from dataclasses import dataclass, field
+from urllib.parse import urlencode
 
 from pydantic import Field
 
@@ -26,25 +27,42 @@ _SECRET = ValueKey("on-call subscriptions", _StoredSecret)
 
 @dataclass(frozen=True, slots=True)
 class SubscriptionKeys:
-    """The subscription keys that are currently valid."""
+    """The subscription keys of one reader that are currently valid.
+
+    Attributes:
+        subscriber: The name of the reader's account. It is empty for the keys that all readers without one share.
+        revocations: How often that account was revoked. Anybody may have copied a shared key, so for those the
+            revocations of all accounts count.
+    """
 
     secret: str = field(repr=False)
+    subscriber: str = ""
+    revocations: int = 0
 
     def of(self, schedule: str, person: str) -> str:
-        return hmac.new(self.secret.encode(), json.dumps([schedule, person]).encode(), "sha256").hexdigest()[:32]
+        owner = [self.subscriber, self.revocations] if self.subscriber or self.revocations else []
+        return hmac.new(self.secret.encode(), json.dumps([schedule, person, *owner]).encode(), "sha256").hexdigest()[
+            :32
+        ]
+
+    def build_query(self, schedule: str = "", person: str = "") -> str:
+        """Return the query of the URL that opens the calendar of a schedule or of a person."""
+        fields = {"schedule": schedule, "person": person, "subscriber": self.subscriber}
+        return urlencode({name: value for name, value in fields.items() if value} | {"key": self.of(schedule, person)})
 
 
-async def load_subscription_keys(database: Database) -> SubscriptionKeys:
-    """Return the installation's keys. Their secret is created at the first call."""
-    if keys := await _existing(database):
-        return keys
-    async with database.write() as unit:
-        return await _load_stored_keys(database, unit) or await _store(database, unit, secrets.token_hex(32))
+async def load_subscription_keys(database: Database, reader: str = "") -> SubscriptionKeys:
+    """Return the keys for the reader with this name. Their secret is created at the first call."""
+    if (keys := await _existing(database)) is None:
+        async with database.write() as unit:
+            keys = await _load_stored_keys(database, unit) or await _store(database, unit, secrets.token_hex(32))
+    return await _personalise(database, keys, reader)
 
 
-async def grants_calendar_access(database: Database, key: str, schedule: str, person: str) -> bool:
+async def grants_calendar_access(database: Database, key: str, schedule: str, person: str, subscriber: str) -> bool:
     """Return whether a key grants access to a calendar."""
     keys = await _existing(database)
+    keys = keys and await _personalise(database, keys, subscriber)
     return keys is not None and key.isascii() and hmac.compare_digest(key, keys.of(schedule, person))
 
 
@@ -56,14 +74,11 @@ async def reset_subscriptions(database: Database, by: str) -> None:
         await record_manual_change(unit, INSTALLATION, "access.changed", by, {**payload})
 
 
-async def write_revocation_reminder(database: Database) -> str:
-    """Return a reminder that revoking an account does not end subscriptions. It is empty if there can be none."""
-    if await _existing(database) is None:
-        return ""
-    return (
-        "Any on-call calendar links that this person copied still work. "
-        "To revoke everybody's links, select Reset calendar links on the On call page."
-    )
+async def _personalise(database: Database, keys: SubscriptionKeys, reader: str) -> SubscriptionKeys:
+    async with database.read() as unit:
+        if account := await unit.accounts.get(reader):
+            return SubscriptionKeys(keys.secret, account.name.lower(), account.revocations)
+        return SubscriptionKeys(keys.secret, "", sum(other.revocations for other in await unit.accounts.all()))
 
 
 async def _existing(database: Database) -> SubscriptionKeys | None:

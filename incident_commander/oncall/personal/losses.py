@@ -1,10 +1,11 @@
-"""Warns an admin of what a new invitation or a revocation does to paging, and of what a revocation leaves."""
+"""Warns an admin of what a new invitation or a revocation does to paging."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Literal
 
 from incident_commander.core.store import Database
+from incident_commander.core.store.repositories.accounts import Account
 from incident_commander.core.texts.wording import join_with_and
 
 from ..channels.addresses import Method, parse_contact_address
@@ -28,13 +29,15 @@ async def predict_channel_loss(
 ) -> ChannelLoss:
     """Return the warnings for a change to the account `name`. Call this before making the change.
 
-    An invitation gets a warning if it disables a push device. A revocation gets one if the routes list the person,
-    because it either leaves them without a channel or does not end their pages.
+    An invitation gets a warning if it disables a push device. A revocation gets one if the routes list the person.
     """
     async with database.read() as unit:
         account = await unit.accounts.get(name.strip())
         if account is None:
             return ChannelLoss()
+        if change == "revoke":
+            skipped = _list_skipped_people(routes, account, await unit.accounts.all())
+            return _after_revocation(join_with_and(skipped)) if skipped else ChannelLoss()
         stored = PersonalValues(database, unit)
         entries, connected = (
             await stored.entries(account.name),
@@ -44,13 +47,17 @@ async def predict_channel_loss(
     has_address = any(isinstance(each, PersonalAddress) for each in entries)
     linked = _find_linked_people(routes, account.name)
     dependants = join_with_and([name for name, person in linked.items() if not _has_working_channel(person, connected)])
-    if change == "invite" and devices:
+    if devices:
         return _after_invitation(account.name, devices, "" if has_address else dependants)
-    if change == "revoke" and (devices or has_address) and dependants:
-        return _after_revocation(account.name, dependants)
-    if change == "revoke" and linked:
-        return _still_in_routes(join_with_and(list(linked)))
     return ChannelLoss()
+
+
+def _list_skipped_people(routes: RoutingFile | None, revoked: Account, accounts: Sequence[Account]) -> list[str]:
+    """Return the people in the routes whom pages skip once an account is revoked."""
+    after = {account.name.casefold(): account.revoked or account == revoked for account in accounts}
+    people = routes.people if routes else {}
+    linked = {name: after.keys() & set(person.list_account_names(name)) for name, person in people.items()}
+    return [name for name, own in linked.items() if revoked.name.casefold() in own and all(map(after.get, own))]
 
 
 def _find_linked_people(routes: RoutingFile | None, account: str) -> dict[str, NotifiedPerson]:
@@ -73,17 +80,9 @@ def _after_invitation(account: str, devices: list[str], unreachable: str) -> Cha
     return ChannelLoss(f"{before} {effect} {advice}", f"{after} {effect} {advice}")
 
 
-def _after_revocation(account: str, unreachable: str) -> ChannelLoss:
+def _after_revocation(people: str) -> ChannelLoss:
     advice = "Replace them in the schedules and routes on the On call page."
     return ChannelLoss(
-        f"Revoking access deletes the channels of {account}, so pages will no longer reach {unreachable}. {advice}",
-        f"The channels of {account} were deleted, so pages no longer reach {unreachable}. {advice}",
+        f"After the revocation, pages will no longer reach {people}, and will go to the next step. {advice}",
+        f"From now on, pages no longer reach {people}, and go to the next step. {advice}",
     )
-
-
-def _still_in_routes(person: str) -> ChannelLoss:
-    warning = (
-        f"After a revocation, pages still go to the channels of {person}, who can no longer acknowledge them. "
-        "Replace this person in the schedules and routes on the On call page."
-    )
-    return ChannelLoss(warning, warning)

@@ -89,10 +89,12 @@ class PersonalChannels:
         return PagingAccount(
             account.name,
             self._accounts.rights_of(account),
-            has_joined=bool(account.password_hash or account.subject),
+            has_joined=account.has_joined,
             channel_state=(entries, self.templates) if entries else None,
             make_channels=partial(self._channels, account.name),
             addresses=dict(filter(None, map(self._address, entries))),
+            is_revoked=account.revoked,
+            revocations=account.revocations,
         )
 
     def _address(self, entry: Entry) -> tuple[str, ContactAddress] | None:

@@ -8,7 +8,7 @@ from datetime import timedelta
 from types import MappingProxyType
 from typing import Protocol
 
-from incident_commander.core.access.rights import ROLES, Rights
+from incident_commander.core.access.rights import Rights
 from incident_commander.core.privacy.log_access import LogAccess
 from incident_commander.core.utilities.grouping import deduplicate_by_key
 
@@ -70,6 +70,7 @@ class Recipient:
         contacts: The contacts that have a working channel. If there is none, it holds one contact without channels.
         urgent_contacts: Those of the person's urgent rules. Without any, `contacts` are used for urgent pages too.
         needs_number: The calls and texts that are skipped, because the person has no phone number.
+        is_revoked: Whether the person's account was revoked. They then have no channel, whatever the routes list.
     """
 
     name: str
@@ -78,6 +79,7 @@ class Recipient:
     addresses: tuple[PagedAddress, ...] = field(default=(), compare=False)
     urgent_contacts: tuple[Contact, ...] = field(default=(), compare=False)
     needs_number: tuple[Method, ...] = field(default=(), compare=False)
+    is_revoked: bool = field(default=False, compare=False)
 
     def select_rules(self, *, urgent: bool) -> Recipient:
         """Return the recipient with only their urgent or their ordinary contacts. A second call changes nothing."""
@@ -115,6 +117,7 @@ class PagingAccount:
         channel_state: A value that changes whenever the account's own channels change.
         make_channels: Creates new objects for those channels.
         addresses: The phone numbers and email addresses among them, by the name of their channel.
+        revocations: How often the access was revoked, including now.
     """
 
     name: str
@@ -123,6 +126,8 @@ class PagingAccount:
     channel_state: object = None
     make_channels: Callable[[], Sequence[Channel]] = field(default=tuple, compare=False)
     addresses: Mapping[str, ContactAddress] = field(default_factory=dict, compare=False)
+    is_revoked: bool = False
+    revocations: int = 0
 
 
 _NO_ACCOUNT = PagingAccount("", Rights())
@@ -167,6 +172,7 @@ class Directory:
 
     Attributes:
         by_name: The people and shared channels in the routes file.
+        revoked: The names of those people whose account was revoked.
         unlisted: The accounts that have channels of their own but no person in the routes file, by name.
         channels: The channels of all these recipients, by name.
 
@@ -194,6 +200,7 @@ class Directory:
             if person.link_by_name or alias.casefold() not in self._accounts
         }
         known = tuple(each._entries for each in earlier)
+        self.revoked = frozenset(name for name in self._people if (self._find_linked(name) or _NO_ACCOUNT).is_revoked)
         self.by_name = self._add_file(file, known) if file else {}
         self.unlisted = self._add_unlisted(known) if file else {}
         self.channels = {channel.name: channel for each in self._entries.values() for channel in each.channels}
@@ -214,22 +221,18 @@ class Directory:
 
     def account_of(self, *names: str) -> PagingAccount | None:
         """Return the account of the person with one of these names, or None if they have none."""
-        if (person := self.person(*names)) is not None:
-            listed = self._people[person.name]
-            if listed.account:
-                names = (listed.account,)
-            elif listed.link_by_name:
-                names = (person.name, *listed.names)
+        person = self.person(*names)
+        if person and self._people[person.name].list_account_names(person.name):
+            return self._find_linked(person.name)
         return next((self._accounts[name.casefold()] for name in names if name.casefold() in self._accounts), None)
 
-    def find_rights(self, *names: str) -> Rights:
-        """Return the rights of somebody who answers in Slack, by phone or with a link, and so has not signed in.
+    def count_revocations(self, person: str) -> int:
+        """Return how often the account of a person was revoked."""
+        return (self.account_of(person) or _NO_ACCOUNT).revocations
 
-        The first name that leads to an account decides, so put a name that they cannot choose first. No role limits
-        somebody without an account.
-        """
-        account = next(filter(None, map(self.account_of, names)), None)
-        return account.rights if account else Rights.everywhere(*ROLES["approver"])
+    def was_revoked_channel(self, channel: str) -> bool:
+        """Return whether a channel that no longer exists belonged to somebody whose account is revoked."""
+        return any(channel.startswith(f"{name}: ") for name in self.revoked)
 
     def identify(self, name: str) -> str:
         """Return the one name under which a person is recorded: that of their account, or else the given one.
@@ -252,9 +255,17 @@ class Directory:
         """Return all accounts. A revoked account has neither rights nor channels."""
         return self._accounts.values()
 
+    def _find_linked(self, name: str) -> PagingAccount | None:
+        """Return the account of a person in the routes. If their names match several, an active one is preferred."""
+        matching = filter(None, map(self._accounts.get, self._people[name].list_account_names(name)))
+        return min(matching, key=lambda account: account.is_revoked, default=None)
+
     def _add_file(self, file: RoutingFile, known: Sequence[Mapping[str, _Entry]]) -> dict[str, Recipient]:
         named = {}
         for name, person in file.people.items():
+            if name in self.revoked:
+                named[name] = Recipient(name, (Contact(()),), is_person=True, is_revoked=True)
+                continue
             account = self._accounts.get(person.account.casefold(), _NO_ACCOUNT)
             senders = self._senders_for(person.destinations)
             urgent = _list_contacts(person.urgent) if person.urgent else ()

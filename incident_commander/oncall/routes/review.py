@@ -143,7 +143,9 @@ def _mistakes(draft: Routing, now: datetime) -> Iterator[str]:
         problems = draft.on_call.problems(name, now) if is_known else ("Its shifts are read after you save.",)
         yield from (f"Schedule {name}: {each}" for each in problems)
     yield from filter(None, [check_unconnected_addresses(draft.directory), describe_missing_numbers(draft.directory)])
-    names = [name for name, each in draft.by_name.items() if not each.is_reachable and not each.unconnected]
+    yield from draft.describe_revoked_people(now)
+    active = (recipient for recipient in draft.by_name.values() if not recipient.is_revoked)
+    names = [recipient.name for recipient in active if not recipient.is_reachable and not recipient.unconnected]
     if names:
         problem = "has no channel and is skipped" if len(names) == 1 else "have no channel and are skipped"
         yield f"{summarise_people(names)} {problem}."

@@ -219,8 +219,8 @@ class Routing:
         turns = turns or {}
         notify, *then = (turns.get(index, names) for index, names in enumerate(route.step_names))
         later = [
-            _apply_rules(self._list_recipients(names, now), route, index, severity)
-            for index, names in enumerate(then, 1)
+            _apply_rules(step, route, index, severity)
+            for index, step in enumerate(self._list_later_steps(then, now), 1)
         ]
         names = [member for name in notify for member in self._first_members(name, now)]
         shifts = (
@@ -268,6 +268,15 @@ class Routing:
 
     def _list_recipients(self, names: Sequence[str], now: datetime) -> Step:
         return tuple(dict.fromkeys(recipient for name in names for recipient in self.recipients_of(name, now)))
+
+    def _list_later_steps(self, then: Sequence[Sequence[str]], now: datetime) -> list[Step]:
+        """Return the recipients of the later steps. A chat must not make the people after a revoked person wait."""
+        steps = [self._list_recipients(names, now) for names in then]
+        for index, step in enumerate(steps):
+            named = (person for name in then[index] for person in self.names_of(name, now))
+            if step and not _has_person(step) and not self.directory.revoked.isdisjoint(named):
+                steps[index] = tuple(dict.fromkeys((*step, *next(filter(_has_person, steps[index + 1 :]), ()))))
+        return steps
 
     def _first_members(self, name: str, now: datetime) -> Sequence[str]:
         """Expand a name in a first step. If a team reaches a person, no member needs a stand-in."""
@@ -369,9 +378,31 @@ class Routing:
     def describe_unreachable_people(self, now: datetime) -> tuple[str, ...]:
         """Return a warning for each person without a channel who is in a route, or is on call within a week.
 
-        Many such people share one warning. `check_unconnected_addresses` covers those whose addresses are skipped.
+        A revoked person is reported however far away their next shift is. Many people share one warning.
+        `check_unconnected_addresses` covers those whose addresses are skipped.
         """
-        names = [name for name, each in self.by_name.items() if not each.is_reachable and not each.unconnected]
+        return (*self.describe_revoked_people(now), *self._describe_people_without_channel(now))
+
+    def describe_revoked_people(self, now: datetime) -> tuple[str, ...]:
+        """Return one warning about the revoked people who are in a route or a schedule, or cover a shift."""
+        if not self.directory.revoked or self.file is None:
+            return ()
+        needed = set(self.members(*(name for route in self.file.routes for name in route.names)))
+        if on_call := self.on_call:
+            needed.update(person for name in on_call.schedules for person in on_call.members(name, now))
+            needed.update(override.person for override in on_call.overrides if override.ends_at > now)
+            for absence in on_call.away:
+                needed.update(cover.person for cover in absence.covers if absence.ends_at > now)
+        if not (names := sorted(needed & self.directory.revoked)):
+            return ()
+        return (
+            f"The access of {summarise_people(names)} was revoked, so pages skip them. "
+            "Replace them in the schedules and routes, or invite them again.",
+        )
+
+    def _describe_people_without_channel(self, now: datetime) -> tuple[str, ...]:
+        active = (recipient for recipient in self.by_name.values() if not recipient.is_revoked)
+        names = [recipient.name for recipient in active if not recipient.is_reachable and not recipient.unconnected]
         if not names or self.file is None:
             return ()
         needed = set(self.members(*(name for route in self.file.routes for name in route.names)))

@@ -93,6 +93,12 @@ class NotifiedPerson(Importable):
         # Workers compare their routes by a digest of the text that begins with this name, also with older workers.
         return "Person"
 
+    def list_account_names(self, own_name: str) -> tuple[str, ...]:
+        """Return the names that the person's account can have, case-folded."""
+        if self.account:
+            return (self.account.casefold(),)
+        return tuple(name.casefold() for name in (own_name, *self.names)) if self.link_by_name else ()
+
     @property
     def destinations(self) -> tuple[str, ...]:
         """The URLs and addresses of all contacts, in order, with those of the urgent rules last."""

@@ -1,6 +1,6 @@
 """Formats people and times for messages about schedules."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
@@ -39,3 +39,8 @@ def describe_schedule_gaps(gaps: Sequence[Turn], zone: ZoneInfo, now: datetime, 
     end = "for the rest of the coming week" if first.end >= until else f"until {format_schedule_time(first.end, zone)}"
     more = f", and in {others} more {'gap' if others == 1 else 'gaps'} in the coming week" if others else ""
     return f"Nobody is on call from {start} {end}{more}."
+
+
+def mark_revoked(name: str, revoked: Collection[str]) -> str:
+    """Return a person's name, with a note if it is among those of the revoked people."""
+    return f"{name} (revoked)" if name in revoked else name

@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from incident_commander.core.access.accounts import Accounts, BadAccount
+from incident_commander.core.access.accounts import Accounts, BadAccount, NameTaken
 from incident_commander.core.access.identity import build_accounts
 from incident_commander.core.access.overview import (
     build_account_url,
@@ -16,7 +16,6 @@ from incident_commander.core.access.overview import (
 from incident_commander.core.access.rights import BadRole
 from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.terminal.exits import exit_on_error
-from incident_commander.oncall.duty.subscriptions import write_revocation_reminder
 from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
 from incident_commander.oncall.routes.reloading import load_configured_routes
 from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
@@ -28,6 +27,10 @@ from .options import By
 Name = Annotated[str, typer.Argument(help="The person's name or email address.")]
 Roles = Annotated[list[str], typer.Argument(help="Roles such as viewer, responder:SERVICE, approver:@TEAM or admin.")]
 Yes = Annotated[bool, typer.Option("--yes", help="Skip the confirmation if the person would lose a channel.")]
+Reset = Annotated[
+    bool,
+    typer.Option("--reset", help="Replace an existing account's password and roles, and end its sessions and tokens."),
+]
 
 app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 
@@ -42,15 +45,17 @@ def show() -> None:
 
 
 @app.command()
-def invite(name: Name, roles: Roles, by: By = "", yes: Yes = False) -> None:
-    """Print a link for choosing a password. The link works once, expires in 7 days, and resets an existing account."""
-    loss = _confirmed_loss(name, "invite", yes=yes)
-    typer.echo(
-        build_account_url(
-            read_installed_settings(),
-            _run(lambda accounts: accounts.invite(name, ",".join(roles), resolve_person_name(by))),
-        )
-    )
+def invite(name: Name, roles: Roles, by: By = "", yes: Yes = False, reset: Reset = False) -> None:
+    """Print a link for choosing a password. The link works once, and expires in 7 days."""
+
+    async def create_invitation(accounts: Accounts) -> str:
+        try:
+            return await accounts.invite(name, ",".join(roles), resolve_person_name(by), resets=reset, on_server=True)
+        except NameTaken as error:
+            raise BadAccount(f"{error} with --reset.") from None
+
+    loss = _confirmed_loss(name, "invite", yes=yes) if reset else ChannelLoss()
+    typer.echo(build_account_url(read_installed_settings(), _run(create_invitation)))
     _warn(loss.after)
     _warn(warn_of_local_link(read_installed_settings()))
     _warn(warn_of_limited_roles(read_installed_settings(), roles))
@@ -68,12 +73,10 @@ def set_roles(name: Name, roles: Roles, by: By = "") -> None:
 
 @app.command()
 def revoke(name: Name, by: By = "", yes: Yes = False) -> None:
-    """Revoke a person's access, including their sessions and API tokens."""
+    """Revoke a person's access, including their sessions, API tokens and links. They are no longer paged."""
     loss = _confirmed_loss(name, "revoke", yes=yes)
     typer.echo(f"{_run(lambda accounts: accounts.revoke(name, resolve_person_name(by))).name} no longer has access")
     _warn(loss.after)
-    if reminder := _run(lambda accounts: write_revocation_reminder(accounts.database)):
-        typer.echo(reminder, err=True)
 
 
 def _confirmed_loss(name: str, change: AccountChange, *, yes: bool) -> ChannelLoss:

@@ -14,6 +14,7 @@ from incident_commander.incidents.follow_up import NOTE_POSTMORTEMS_SECONDS, not
 from incident_commander.incidents.impact.assessor import PRICES_SECONDS
 from incident_commander.incidents.impact.results import STORE_SECONDS
 from incident_commander.incidents.lasting import following
+from incident_commander.incidents.people.revocations import RevokedHolders
 from incident_commander.incidents.risks import notices as risk_notices
 from incident_commander.incidents.risks.routes import RiskRoutes
 from incident_commander.incidents.summaries.storage import expire_summaries
@@ -160,6 +161,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         commander.notifications.run,
         every(notices.LOOK_SECONDS, commander.operations.absences.look),
         every(notices.LOOK_SECONDS, ShiftRecorder(commander.database, commander.notifications.routing).record),
+        every(watcher.LOOK_SECONDS, RevokedHolders(commander.database, commander.notifications.routing).release),
         every(switch.LOOK_SECONDS, commander.operations.trial_mode.send_notices),
         every(notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)),
         every(

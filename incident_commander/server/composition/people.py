@@ -70,13 +70,8 @@ def build_operations(
         database, routing, base.page, api=api, routes=base.parts.groups[ROUTES.name], message_text=base.message_text
     )
     slack = create_slack_client(settings)
-    offers = bool(settings.slack_approvers)
     asking = (
-        SlackAsking(
-            database, approvals.pending, slack, base.page, offers_proposals=offers, message_text=base.message_text
-        )
-        if slack
-        else None
+        SlackAsking(database, approvals.pending, slack, base.page, message_text=base.message_text) if slack else None
     )
     changes = SettingsEditor(database, settings)
     parts = (base.analysts, asking, connections, response.queues, model, notifications)

@@ -32,7 +32,7 @@ class SlackApp:
 
     Attributes:
         slack: Sends the result to the user who pressed a button. If None, no result is sent.
-        approvers: The IDs of the users who may answer. If empty, anyone who can see the message may answer.
+        approvers: The IDs of the users who may act without a linked account.
         threads: Answers questions in threads. It is None if there is no bot token.
     """
 

@@ -28,9 +28,9 @@ from incident_commander.incidents.slack.message import (
     parse_button_press,
 )
 from incident_commander.incidents.slack.threads import SlackEvent, TooManyQuestions
+from incident_commander.incidents.slack.users import SlackUser
 from incident_commander.oncall.channels import SlackRefused
 from incident_commander.oncall.decisions.entitlement import Entitlement
-from incident_commander.oncall.decisions.teams import Responder
 
 from .alerts.body import read_bytes
 from .problems import Problem, Refused
@@ -176,10 +176,9 @@ async def _run_command(services: ApiServices, app: SlackApp, body: bytes) -> str
         sent = SlashCommand.model_validate(dict(parse_qsl(body.decode("utf-8"), max_num_fields=50)))
     except ValueError as error:
         raise Refused(422, "body", "", "this is not a slash command", "send it from Slack") from error
-    if app.approvers and sent.user_id not in app.approvers:
-        return "You may not use this command, because you are not in IC_SLACK_APPROVERS."
+    user = SlackUser.recognise(services.routing, app.approvers, sent.user_id, sent.user_name)
     ops = services.notifications.page if services.notifications else "/ops"
-    return await SlashCommands(services.database, services.intake, services.routing, ops).run(sent)
+    return await SlashCommands(services.database, services.intake, services.routing, ops, user).run(sent)
 
 
 async def _verify_request(services: ApiServices, request: Request) -> tuple[SlackApp, bytes]:
@@ -207,8 +206,6 @@ def _payload(body: bytes) -> JsonValue:
 
 
 async def _answer(services: ApiServices, app: SlackApp, press: Press) -> PressResult:
-    if app.approvers and press.user_id not in app.approvers:
-        return PressResult(answered=False, outcome="You may not answer: you are not in IC_SLACK_APPROVERS.")
     try:
         return PressResult(answered=True, outcome=await _apply(services, app, press))
     except UnknownIncident:
@@ -224,12 +221,13 @@ async def _answer(services: ApiServices, app: SlackApp, press: Press) -> PressRe
 
 
 async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
-    reason = validate_reason(press.reason, required=press.pressed in ("deny", "close"))
-    routing = services.routing
-    responder = Responder.recognise_person(
-        routing, press.by, press.user_id, press.by.removesuffix(f" (Slack {press.user_id})")
-    )
+    routing, username = services.routing, press.by.removesuffix(f" (Slack {press.user_id})")
+    user = SlackUser.recognise(routing, app.approvers, press.user_id, username)
+    responder = user.build_responder(press.by)
     entitlement = Entitlement(services.database, routing, responder)
+    if not (press.pressed == "take" and user.channels and await entitlement.was_paged(press.incident_id)):
+        user.require_role()
+    reason = validate_reason(press.reason, required=press.pressed in ("deny", "close"))
     if press.pressed == "take":
         await entitlement.to_respond(press.incident_id, only_acknowledges=True)
         share = await acknowledge_own_share(services.database, routing, press.incident_id, responder, reason)
@@ -243,6 +241,8 @@ async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
         await entitlement.to_close(press.incident_id)
         closed = await services.operations.manual.close(press.incident_id, press.by, reason)
         return f"Closed by {press.by}: {closed.title}"
+    if not user.rights.has_somewhere("approve"):
+        raise Forbidden("your account needs the approver role")
     denied = press.pressed == "deny"
     earlier = await services.operations.approvals.answer(
         press.incident_id,
@@ -253,7 +253,6 @@ async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
         "class" if press.pressed == "approve_class" else "plan",
         shown=press.shown,
         responder=responder,
-        may_answer_proposal=bool(app.approvers),
         requested_at=press.requested_at,
     )
     return f"{'Denied' if denied else 'Approved'} by {earlier.by if earlier else press.by}."

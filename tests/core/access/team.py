@@ -35,7 +35,7 @@ class Team:
         return self.visitor(**ACTING)
 
     async def invitation(self, name, roles):
-        invited = await self.operator.post("/api/people", json={"name": name, "roles": [roles]})
+        invited = await self.operator.post("/api/people", json={"name": name, "roles": [roles], "reset": True})
         return invited.raise_for_status().json()["url"].partition("#invitation=")[2]
 
     async def member(self, roles, name="Grace"):

@@ -12,7 +12,6 @@ from incident_commander.core.access import accounts
 from incident_commander.core.access.attempts import CLIENT_BURST
 from incident_commander.core.access.rights import ROLES, BadRole, Forbidden, Rights, parse_roles
 from incident_commander.core.store.repositories.accounts import Account
-from incident_commander.oncall.duty.subscriptions import load_subscription_keys
 from incident_commander.server.cli import build_command_line
 from tests.web.api.acting import TOKEN
 
@@ -100,6 +99,7 @@ async def test_a_token_has_its_scopes_and_never_more_than_its_owner(team):
 
 
 async def test_revoking_ends_password_sessions_and_tokens_for_good(team):
+    await team.member("admin", "Alan")
     owner = await team.member("admin")
     program = await with_token(team, owner, "respond")
     assert (await team.operator.delete("/api/people/Grace")).json()["status"] == "revoked"
@@ -156,15 +156,12 @@ async def test_the_command_manages_people(team, tmp_path):
     assert "/ops/account#invitation=" in await people("invite Grace viewer")
     assert "can still see all services" in await people("roles grace responder:checkout")
     assert "can still see all services" in await people("invite Grace responder:checkout")
-    invited = await people("invite Grace viewer")
+    invited = await people("invite Grace viewer --reset")
     assert (invited.count("Warning"), "opens only on the server itself" in invited) == (1, True)
     assert "is not a role" in await people("roles grace boss", exit_code=2)
     await people("roles grace viewer Approver:checkout")
     assert await people("list") == "Grace\tinvited\tviewer, approver:checkout\n"
-    await load_subscription_keys(team.commander.database)
-    revoked = await people("revoke grace")
-    assert "no longer has access" in revoked
-    assert "Reset calendar links" in revoked
+    assert "no longer has access" in await people("revoke grace")
 
 
 @given(st.lists(st.sampled_from([*ROLES, ":", ",", " ", "@", "shop", "Admin"]) | st.text(max_size=2)).map("".join))

@@ -97,7 +97,7 @@ async def test_the_gate_denies_it_to_the_agents_and_to_an_order(site, ordered):
 
 async def test_messages_ask_for_a_review_and_have_neither_the_text_nor_a_button_to_approve(site):
     slack, approvals = AsyncMock(**{"post.return_value": None}), site.team.commander.operations.approvals
-    await SlackAsking(site.database, approvals.pending, slack, "/ops", offers_proposals=True).look()
+    await SlackAsking(site.database, approvals.pending, slack, "/ops").look()
     (message,) = (call.args[0] for call in slack.post.call_args_list if "Approval requested" in call.args[0]["text"])
     assert [button["action_id"] for button in message["blocks"][-1]["elements"]] == ["take", "close"]
     async with site.database.read() as unit:

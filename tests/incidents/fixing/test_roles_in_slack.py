@@ -9,7 +9,7 @@ import time_machine
 from incident_commander.core.access.accounts import Accounts
 from incident_commander.core.access.rights import Rights
 from incident_commander.incidents.fixing.approvals import NotPermitted
-from incident_commander.oncall.decisions.teams import Responder
+from incident_commander.incidents.slack.users import SlackUser
 from incident_commander.oncall.routes.directory import PagingAccount
 from incident_commander.oncall.routes.routing import Routing
 from tests.fixes.consensus.ballot_box import NOW
@@ -28,7 +28,7 @@ async def routing_with(role):
 
 
 async def answer_as(desk, role, **how):
-    responder = Responder.recognise_person(await routing_with(role), IN_SLACK, "U0ADA", "ada")
+    responder = SlackUser.recognise(await routing_with(role), ["U0ADA"], "U0ADA", "ada").build_responder(IN_SLACK)
     await desk.answer(await desk.agents_ask(), by=IN_SLACK, responder=responder, **how)
 
 
@@ -48,7 +48,7 @@ async def test_an_answer_without_the_role_is_refused(desk, role, how):
 
 
 @pytest.mark.parametrize(("role", "scope"), [("approver:orders", "plan"), ("approver", "class"), (None, "class")])
-async def test_an_answer_counts_with_the_role_or_without_an_account(desk, role, scope):
+async def test_an_answer_counts_with_the_role_or_for_a_listed_user_without_an_account(desk, role, scope):
     await answer_as(desk, role, scope=scope)
     assert desk.deliver.call_args.args[1].scope == scope
 

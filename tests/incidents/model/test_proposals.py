@@ -328,16 +328,14 @@ async def test_messages_and_the_card_label_it_and_show_objections_but_none_of_th
     assert not has_model_text(message + card + asked.model_dump_json())
 
 
-@pytest.mark.parametrize(("has_approvers", "buttons"), [(True, ["approve", "deny"]), (False, [])])
-async def test_slack_offers_it_only_with_a_list_of_approvers_and_never_for_a_class(idle, has_approvers, buttons):
-    asked, slack = await idle.model_proposes(), AsyncMock(**{"post.return_value": None})
-    asking = SlackAsking(idle.world.database, idle.approvals.pending, slack, "/ops", offers_proposals=has_approvers)
+async def test_slack_offers_it_but_never_for_a_class(idle):
+    await idle.model_proposes()
+    slack = AsyncMock(**{"post.return_value": None})
+    asking = SlackAsking(idle.world.database, idle.approvals.pending, slack, "/ops")
     await asking.look()
     (message,) = (call.args[0] for call in slack.post.call_args_list if "Approval requested" in call.args[0]["text"])
-    assert [each["action_id"] for each in message["blocks"][-1]["elements"]] == [*buttons, "take", "close"]
+    assert [each["action_id"] for each in message["blocks"][-1]["elements"]] == ["approve", "deny", "take", "close"]
     assert ("the model's proposal" in message["text"], has_model_text(json.dumps(message))) == (True, False)
-    with pytest.raises(NotPermitted, match="IC_SLACK_APPROVERS"):
-        await idle.answer(asked, may_answer_proposal=False)
 
 
 async def test_the_message_after_a_failed_fix_says_that_it_failed(idle):

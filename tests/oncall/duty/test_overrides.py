@@ -51,7 +51,8 @@ async def test_adding_and_removing_are_recorded_in_the_ledger(team: Team) -> Non
     texts = [describe_ledger_event(event) for event in events]
     assert [text.title for text in texts] == ["Grace added an override", "Grace removed an override"]
     assert texts[1].detail.startswith("cleo is on call for shop from ")
-    assert texts[1].detail.endswith("UTC: Ana is ill")
+    assert texts[1].detail.endswith(" UTC")
+    assert "Ana is ill" not in str(events)
 
 
 async def test_doctor_and_health_follow_an_override(team: Team) -> None:

@@ -6,12 +6,15 @@ from pathlib import Path
 import icalendar
 import pytest
 
+from incident_commander.core.access import Operator
+from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import get_utc_now
 from incident_commander.oncall.duty.roster import OnCall
-from incident_commander.oncall.duty.subscriptions import SubscriptionKeys, write_revocation_reminder
+from incident_commander.oncall.duty.subscriptions import SubscriptionKeys
 from incident_commander.oncall.schedules.ical_events import read_calendar_shifts
 from incident_commander.oncall.schedules.ical_text import split_calendar
 from incident_commander.oncall.schedules.matching import match_shifts_to_people
+from incident_commander.web.ui.on_call.loading import read_page
 from incident_commander.web.views.on_call.export import export_shift_calendar
 from tests.core.access.team import Team, team_in
 from tests.oncall.schedules.on_call_sites import calendar, site
@@ -95,7 +98,6 @@ async def test_a_running_shift_keeps_its_uid_when_the_event_before_it_is_no_long
 
 async def test_the_secret_of_an_earlier_version_is_encrypted_and_its_addresses_keep_working(team: Team) -> None:
     database, name, secret = team.commander.database, "on-call subscriptions", "5e" * 32
-    assert await write_revocation_reminder(database) == ""
     async with database.write() as unit:
         await unit.values.put(name, {"secret": secret})
     url = f"/api/on-call/subscription.ics?schedule=shop&key={SubscriptionKeys(secret).of('shop', '')}"
@@ -106,3 +108,37 @@ async def test_the_secret_of_an_earlier_version_is_encrypted_and_its_addresses_k
     assert_refused(await team.visitor().get(url), 403, "key")
     renewed = (await team.operator.get("/api/on-call")).json()["schedules"][0]["calendar_url"]
     assert (await team.visitor().get(renewed)).status_code == 200
+
+
+async def test_a_revocation_ends_the_persons_subscriptions_and_the_shared_ones_for_good(team: Team) -> None:
+    async def copy_url(reader):
+        return (await reader.get("/api/on-call")).json()["schedules"][0]["calendar_url"]
+
+    readers = [await team.member("viewer", "Eve"), team.operator, await team.member("viewer", "Dee")]
+    urls = [await copy_url(reader) for reader in readers]
+    assert [(await team.visitor().get(url)).status_code for url in urls] == [200, 200, 200]
+    (await team.operator.delete("/api/people/Eve")).raise_for_status()
+    assert [(await team.visitor().get(url)).status_code for url in urls] == [403, 403, 200]
+    urls += [await copy_url(await team.member("viewer", "Eve")), await copy_url(team.operator)]
+    assert [(await team.visitor().get(url)).status_code for url in urls] == [403, 403, 200, 200, 200]
+
+
+async def test_a_revoked_person_is_marked_wherever_they_are_scheduled(team: Team) -> None:
+    await team.member("responder", "Ana")
+    (await team.operator.delete("/api/people/Ana")).raise_for_status()
+    found = (await team.operator.get("/api/on-call")).json()
+    (shop,) = found["schedules"]
+    assert (shop["revoked"], found["people"][0]["revoked"]) == (["ana"], True)
+    assert all(("ana" in turn["people"]) == ("revoked" in turn) for turn in shop["two_weeks"])
+    assert found["unreachable"][0].startswith("The access of ana was revoked")
+    assert "On Call - ana (revoked) - shop" in (await team.operator.get("/api/on-call/calendar.ics")).text
+    page = await read_page(team.commander.operations, Operator("Ada", ""), "", {})
+    assert "ana (revoked)" in [bar.turn.who for bar in page["schedules"][0].shifts]
+
+
+async def test_an_overrides_reason_is_shown_only_to_those_who_may_add_one(team: Team) -> None:
+    (await add(team.operator, reason="Ana is ill")).raise_for_status()
+    readers = [await team.member(role, role) for role in ("viewer", "responder:checkout", "responder")]
+    assert ["is ill" in (await reader.get("/api/on-call")).text for reader in readers] == [False, False, True]
+    visitor = Operator("", "", Rights.of(["viewer"], {}))
+    assert "is ill" not in str(await read_page(team.commander.operations, visitor, "", {}))

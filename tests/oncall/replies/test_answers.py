@@ -307,7 +307,14 @@ async def test_an_added_responder_joins_by_reply_without_taking_the_incident(sho
 @pytest.mark.parametrize("words", ["", "esc"])
 async def test_a_person_whose_access_was_revoked_cannot_answer_a_page(shop, words):
     await shop.fire("Errors")
-    await shop.notifications.routing.replace_accounts([PagingAccount("ana", Rights())])
-    assert "has no access" in await shop.texts(ANA, f"{words} {shop.last(ANA).code}")
+    await shop.notifications.routing.replace_accounts([PagingAccount("ana", Rights(), is_revoked=True)])
+    assert not await shop.texts(ANA, f"{words} {shop.last(ANA).code}")
     assert (await shop.incident("Errors")).taken_by == ""
     assert await shop.events("Errors", "page.escalated") == []
+
+
+async def test_a_person_who_is_still_paged_can_acknowledge_without_a_role(shop):
+    await shop.notifications.routing.replace_accounts([PagingAccount("ana", Rights())])
+    await shop.fire("Errors")
+    await shop.texts(ANA, shop.last(ANA).code)
+    assert (await shop.incident("Errors")).taken_by == "ana"

@@ -5,7 +5,7 @@ import asyncio
 import httpx
 import pytest
 
-from incident_commander.core.access.rights import Rights
+from incident_commander.core.access import Operator
 from incident_commander.core.settings import Settings
 from incident_commander.oncall import confirmed_sending
 from incident_commander.oncall.channels import BadChannel
@@ -110,7 +110,7 @@ async def test_a_refusal_that_the_command_finds_is_shown_by_doctor_and_on_the_pa
             tested = await asyncio.to_thread(run, tmp_path, "notify", "test", "ana", **settings)
             assert (tested.returncode, tested.stdout.startswith("failed     ana: SMS: ")) == (1, True)
 
-            page = await read_page(operations, Rights.of(["admin"], {}), "", {"tab": "people"})
+            page = await read_page(operations, Operator("Ada", ""), "", {"tab": "people"})
             shown = page["routes_warnings"][0], page["people"][0].addresses[0].status, page["providers"][0].problem
             assert all("A2P 10DLC" in text for text in (tested.stdout, *shown))
 

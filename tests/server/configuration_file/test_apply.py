@@ -180,7 +180,7 @@ async def test_a_stored_table_that_looks_like_a_reference_is_not_resolved(site):
 
 async def test_pruning_revokes_accounts_resets_trust_ends_trial_mode_and_removes_an_empty_section(site):
     end = (datetime.now(UTC) + timedelta(days=2)).isoformat()
-    await site.apply(f'[accounts]\nana.roles = ["admin"]\n[trust]\nscale_out = "auto"\n[trial_mode]\nends_at = {end}')
+    await site.apply(f'[accounts]\nana.roles = ["viewer"]\n[trust]\nscale_out = "auto"\n[trial_mode]\nends_at = {end}')
     assert (await site.tables())["trial_mode"]["ends_at"].isoformat() == end
     empty = "[accounts]\n[trust]\n[trial_mode]\n[policy]"
     assert (await site.apply(empty)).changes == ()
@@ -194,7 +194,7 @@ async def test_pruning_revokes_accounts_resets_trust_ends_trial_mode_and_removes
     with pytest.raises(NotSaved, match="has no trust level"):
         await site.apply('[trust]\napply_patch = "auto"')
     with pytest.raises(NotSaved, match="this access was revoked"):
-        await site.apply('[accounts]\nana.roles = ["admin"]')
+        await site.apply('[accounts]\nana.roles = ["viewer"]')
 
 
 async def test_routes_with_the_same_name_must_be_confirmed(site):

@@ -123,7 +123,8 @@ def make_configuration(rng: random.Random, size: int = 4):
         },
         "policy": {"name": rng.choice(words(3)) + rng.choice(("\n", "\t", "\u200b", "\x7f")), "rules": rules},
         "channels": {name: url() for name in words(rng.randint(1, 3))},
-        "accounts": {name: {"roles": [rng.choice(("admin", "viewer"))]} for name in people},
+        "accounts": {name: {"roles": [rng.choice(("admin", "viewer"))]} for name in people}
+        | {"owner": {"roles": ["admin"]}},
         "costs": [{"service": "web", "item": "revenue", "low": rng.randrange(10**5) / 1000, "source": '=a, "b"'}],
         "settings": {"alert_secrets": {name: f"{CANARY}-{rng.random()}" for name in ("one", "One")}},
     }

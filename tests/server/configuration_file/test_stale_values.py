@@ -20,6 +20,15 @@ async def site(tmp_path):
         yield site
 
 
+async def test_a_file_cannot_take_the_last_admin_away_but_can_name_another(site):
+    await site.apply('[accounts]\nana.roles = ["admin"]')
+    for entry in ("ana.revoked = true", 'ana.roles = ["admin:shop"]', 'ben.roles = ["viewer"]'):
+        with pytest.raises(NotSaved, match="would leave no admin"):
+            await site.apply(f"[accounts]\n{entry}", prune=True, dry_run=True)
+    await site.apply('[accounts]\nana.revoked = true\nben.roles = ["admin"]')
+    assert (await site.tables())["accounts"] == {"ana": {"revoked": True}, "ben": {"roles": ["admin"]}}
+
+
 async def set_level(site, level):
     async with site.database.write() as unit:
         await site.configuration.installation.ladder.put(unit, "scale_out", "live", level, "Ben", "it is time")
@@ -93,7 +102,7 @@ async def apply_ben(site, entry, *, prune=True):
 
 
 @pytest.mark.parametrize("prune", [False, True])
-@pytest.mark.parametrize("entry", ['roles = ["admin"]', 'roles = ["admin"]\nrevoked = false'])
+@pytest.mark.parametrize("entry", ['roles = ["approver"]', 'roles = ["approver"]\nrevoked = false'])
 async def test_only_an_edit_gives_revoked_access_back(site, entry, prune):
     await apply_ben(site, entry)
     await Accounts(site.database).revoke("ben", "Ana")
@@ -102,7 +111,7 @@ async def test_only_an_edit_gives_revoked_access_back(site, entry, prune):
         await apply_ben(site, entry, prune=prune)
 
     assert await apply_ben(site, "revoked = true", prune=prune) == {"revoked": True}
-    assert await apply_ben(site, 'roles = ["admin"]\nrevoked = false', prune=prune) == {"roles": ["admin"]}
+    assert await apply_ben(site, 'roles = ["approver"]\nrevoked = false', prune=prune) == {"roles": ["approver"]}
 
 
 async def test_pruning_does_not_restore_a_revoked_account_that_has_only_an_address(site):
@@ -132,6 +141,6 @@ async def test_only_an_edit_gives_a_removed_role_back(site, lower, was_applied, 
 
 async def test_a_file_takes_back_a_higher_role_and_can_change_its_own_roles_freely(site):
     await apply_ben(site, 'roles = ["responder:web"]')
-    await Accounts(site.database).set_roles("Ben", "admin", "Ana")
-    for role in ("responder:web", "admin", "viewer", "admin"):
+    await Accounts(site.database).set_roles("Ben", "approver", "Ana")
+    for role in ("responder:web", "approver", "viewer", "admin"):
         assert await apply_ben(site, f'roles = ["{role}"]') == {"roles": [role]}

@@ -25,7 +25,8 @@ DECLARATION = {"title": "Customers cannot pay", "service": "checkout", "severity
 async def team(tmp_path):
     """Ana's role covers only `checkout`."""
     (tmp_path / "routes.toml").write_text(ROUTES)
-    async with team_in(tmp_path, notify_file=tmp_path / "routes.toml", slack_signing_secret=SIGNING_SECRET) as team:
+    slack = {"slack_signing_secret": SIGNING_SECRET, "slack_approvers": ["U012ABCDE"]}
+    async with team_in(tmp_path, notify_file=tmp_path / "routes.toml", **slack) as team:
         team.ana = await team.member("responder:checkout", "Ana")
         await team.commander.operations.personal_channels.load()
         yield team

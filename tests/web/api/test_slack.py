@@ -26,8 +26,8 @@ from .served import api_over, assert_refused, client_of
 
 pytestmark = [pytest.mark.loopback, pytest.mark.usefixtures("long_computation")]
 
-ANYBODY = {"shown": "", "responder": ANY, "may_answer_proposal": False, "requested_at": asked().requested_at}
-"""How an answer is passed on if IC_SLACK_APPROVERS is not set."""
+DETAILS = {"shown": "", "responder": ANY, "requested_at": asked().requested_at}
+"""What else is passed on with an answer."""
 
 
 @pytest.fixture
@@ -59,7 +59,7 @@ class Channel:
 async def channel(tmp_path: Path, theirs: LoopbackSlack) -> AsyncIterator[Channel]:
     ours = SlackOverHttps(theirs.webhook, None, "", "https://slack.com/api")
     await ours.post(build_approval_message(asked(), "http://127.0.0.1:8000/ops"))
-    app = SlackApp(SlackSignatures(SIGNING_SECRET), ours)
+    app = SlackApp(SlackSignatures(SIGNING_SECRET), ours, frozenset({"U012ABCDE"}))
     async with opened(tmp_path) as database:
         operations = MockedOperations(database)
         async with client_of(api_over(database, operations, slack=app)) as client:
@@ -70,7 +70,7 @@ async def test_a_pressed_button_answers_in_the_name_of_who_pressed_and_the_messa
     heard = await channel.press("approve", "looks right")
     assert heard == {"answered": True, "outcome": "Approved by grace (Slack U012ABCDE)."}
     assert channel.operations.acts == [
-        call.approvals.answer("inc-1", PLAN, "approved", "grace (Slack U012ABCDE)", "looks right", "plan", **ANYBODY)
+        call.approvals.answer("inc-1", PLAN, "approved", "grace (Slack U012ABCDE)", "looks right", "plan", **DETAILS)
     ]
     assert channel.slack.replies == [{"replace_original": True, "text": "Approved by grace (Slack U012ABCDE)."}]
 
@@ -78,7 +78,7 @@ async def test_a_pressed_button_answers_in_the_name_of_who_pressed_and_the_messa
 async def test_the_class_is_approved_by_its_own_button(channel: Channel) -> None:
     await channel.press("approve_class")
     assert channel.operations.acts == [
-        call.approvals.answer("inc-1", PLAN, "approved", "grace (Slack U012ABCDE)", "", "class", **ANYBODY)
+        call.approvals.answer("inc-1", PLAN, "approved", "grace (Slack U012ABCDE)", "", "class", **DETAILS)
     ]
 
 
@@ -92,7 +92,7 @@ async def test_a_denial_without_a_reason_is_asked_for_one_and_counts_with_it(cha
     assert (await channel.press("deny", "not during the sale"))["answered"] is True
     assert channel.operations.acts == [
         call.approvals.answer(
-            "inc-1", PLAN, "denied", "grace (Slack U012ABCDE)", "not during the sale", "plan", **ANYBODY
+            "inc-1", PLAN, "denied", "grace (Slack U012ABCDE)", "not during the sale", "plan", **DETAILS
         )
     ]
 
@@ -174,7 +174,7 @@ async def test_where_approvers_are_named_nobody_else_answers(tmp_path: Path, the
         operations = MockedOperations(database)
         async with client_of(api_over(database, operations, slack=app)) as client:
             channel = Channel(client, operations, theirs)
-            assert "may not answer" in str((await channel.press("approve"))["outcome"])
+            assert "is not linked to an account" in str((await channel.press("approve"))["outcome"])
             assert operations.acts == []
             assert (await channel.press("approve", user="U0ADA", name="ada"))["answered"] is True
 

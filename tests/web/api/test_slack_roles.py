@@ -1,10 +1,12 @@
 """The role and the revocation of an account apply to its owner in Slack."""
 
+from datetime import UTC, datetime, timedelta
+
 import pytest
 
 from incident_commander.incidents.slack.message import build_approval_message
 from tests.core.access.team import team_in
-from tests.loopback.slack import SIGNING_SECRET, slack
+from tests.loopback.slack import SIGNING_SECRET, signed, slack
 
 from .acting import asked
 
@@ -13,7 +15,8 @@ pytestmark = [pytest.mark.loopback, pytest.mark.usefixtures("long_computation")]
 ROUTES = """
 people.ana = { notify = "json://ana.example", account = "Ana", names = ["U0ANA"] }
 people.vic = { notify = "json://vic.example", account = "Vic", names = ["U0VIC"] }
-routes = [{ notify = "ana" }]
+people.una = { notify = "json://una.example", names = ["U0UNA"] }
+routes = [{ services = "vault", notify = "una" }, { notify = "ana" }]
 """
 
 
@@ -29,6 +32,10 @@ async def team(tmp_path):
 async def press(team, incident, button, user, name="somebody"):
     message = build_approval_message(asked().updated({"incident_id": incident}), "https://commander.example/ops")
     request = team.slack.press(message, button, "I have checked it", user=user, name=name)
+    return await send(team, request)
+
+
+async def send(team, request):
     headers = {key: value for key, value in request.headers.items() if key != "host"}
     return (await team.visitor().post(request.url.path, content=request.content, headers=headers)).json()
 
@@ -49,8 +56,35 @@ async def test_an_account_without_the_role_cannot_acknowledge_or_close(team, rol
         assert (await unit.incidents.get(incident)).taken_by == ""
 
 
-@pytest.mark.parametrize("user", ["U0VIC", "U0GUEST"])
-async def test_a_responder_and_a_user_without_an_account_can_acknowledge_and_close(team, user):
+async def test_a_linked_responder_can_acknowledge_and_close(team):
     incident = await team.incident("checkout")
     await team.invitation("Vic", "responder:checkout")
-    assert [(await press(team, incident, button, user))["answered"] for button in ("take", "close")] == [True, True]
+    assert [(await press(team, incident, button, "U0VIC"))["answered"] for button in ("take", "close")] == [True, True]
+
+
+@pytest.mark.parametrize("username", ["guest", "ana"])
+async def test_a_guest_can_do_nothing_under_any_username_and_is_told_how_to_link(team, username):
+    incident = await team.incident("checkout")
+    await queue_pages(team)
+    for button in ("take", "close", "approve", "deny"):
+        heard = await press(team, incident, button, "U0GUEST", name=username)
+        assert (heard["answered"], "add U0GUEST to your other names" in heard["outcome"]) == (False, True)
+    for text in ("declare shop critical It is down", f"page {incident} ana"):
+        command = signed({"command": "/incident", "text": text, "user_id": "U0GUEST", "user_name": username})
+        command.url = command.url.copy_with(path="/api/slack/commands")
+        assert "not linked to an account" in (await send(team, command))["text"]
+    async with team.commander.database.read() as unit:
+        assert [(found.taken_by, found.ended_at) for found in await unit.incidents.all()] == [("", None)]
+
+
+async def test_somebody_without_an_account_can_only_acknowledge_their_own_page(team):
+    own, other = await team.incident("vault"), await team.incident("checkout")
+    await queue_pages(team)
+    presses = [(other, "take"), (own, "close"), (own, "approve"), (own, "take")]
+    answered = [(await press(team, incident, button, "U0UNA"))["answered"] for incident, button in presses]
+    assert answered == [False, False, False, True]
+
+
+async def queue_pages(team):
+    team.commander.database.now = lambda: datetime.now(UTC) + timedelta(seconds=30)
+    await team.commander.notifications.watcher.look()

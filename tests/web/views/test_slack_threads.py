@@ -33,7 +33,8 @@ def theirs(monkeypatch):
 @contextlib.asynccontextmanager
 async def app(folder, theirs, **more):
     settings = {"slack_bot_token": BOT_TOKEN, "slack_channel": CHANNEL, "slack_api_url": f"{theirs.url}/api"}
-    async with team_in(folder, slack_signing_secret=SIGNING_SECRET, **settings, **more) as team:
+    settings |= {"slack_approvers": ["U012ABCDE", "U9"]} | more
+    async with team_in(folder, slack_signing_secret=SIGNING_SECRET, **settings) as team:
         team.commander.slack_threads.pause_seconds = 0.01
         yield team
 
@@ -105,6 +106,14 @@ async def test_a_link_connects_a_thread_and_only_approvers_may_ask(tmp_path, the
         "You cannot ask questions h",
         "orders has 1 firing alert.",
     ]
+
+
+async def test_without_a_list_of_approvers_a_guest_learns_only_how_to_link_an_account(tmp_path, theirs):
+    async with app(tmp_path, theirs, slack_approvers=[]) as team:
+        await send(team, mention(f"{await team.incident('orders')} is orders ok?", "1.1", user="U0GUEST"))
+        await answer_all(team)
+    (reply,) = theirs.messages
+    assert ("add U0GUEST to your other names" in first_text(reply), "orders" in str(reply)) == (True, False)
 
 
 @pytest.mark.usefixtures("processes")

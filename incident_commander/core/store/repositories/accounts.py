@@ -19,6 +19,7 @@ class Account(Value):
     Attributes:
         roles: The roles that an admin assigned. The identity provider's `groups` may grant more.
         subject: The person's identifier at the identity provider. It is empty for an account with a password.
+        past_revocations: How often the person has got their access back after a revocation.
     """
 
     name: str
@@ -27,6 +28,17 @@ class Account(Value):
     subject: str = ""
     password_hash: str = Field(default="", repr=False)
     revoked: bool = False
+    past_revocations: int = 0
+
+    @property
+    def has_joined(self) -> bool:
+        """Whether the person has chosen a password or has used single sign-on."""
+        return bool(self.password_hash or self.subject)
+
+    @property
+    def revocations(self) -> int:
+        """How often the access was revoked. Links are signed with it, so that a revocation ends them for good."""
+        return self.past_revocations + 1 if self.revoked else self.past_revocations
 
 
 class Credential(Value):

@@ -1,15 +1,18 @@
 """The tables that say who may do what: the accounts, and the trust level of each action."""
 
+from collections.abc import Mapping
 from typing import get_args
 from zlib import crc32
 
-from incident_commander.core.access.accounts import Accounts, BadAccount, validate_account_name
+from incident_commander.core.access.accounts import BadAccount, build_configured_account, validate_account_name
+from incident_commander.core.access.identity import build_accounts
 from incident_commander.core.access.rights import BadRole, Rights, parse_roles
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.files.documents import BadContent, Content
 from incident_commander.core.fixes.operator import TrustChange
 from incident_commander.core.fixes.plan import TRUST_LEVELS, ActionName
 from incident_commander.core.store import Unit
+from incident_commander.core.store.repositories.accounts import Account
 from incident_commander.core.texts.messages import format_shortened_list
 from incident_commander.fixes.actions.kind import get_named_kind
 from incident_commander.fixes.policy.trust import BeyondTrust
@@ -47,8 +50,14 @@ class AccountsPart(OverridablePart):
             own = channels.get(account.name.lower(), ())
             addresses = {entry.name: entry.recipient for entry in own if isinstance(entry, PersonalAddress)}
             content[account.name] = _REVOKED if account.revoked else _build_entry(account.roles, addresses)
+        accounts_by_name = {account.name: account for account in accounts}
         # An account that has only the roles of its groups is created again when its owner signs in.
-        return TableInEffect({name: entry for name, entry in content.items() if entry}, stored=tuple(content))
+        return TableInEffect({name: entry for name, entry in content.items() if entry}, stored=accounts_by_name)
+
+    async def is_unchanged(self, unit: Unit, before: TableInEffect) -> bool:
+        """Compare only what the file can hold, so that a sign-in does not make a change outdated."""
+        current = await self.read(unit)
+        return current.content == before.content and current.stored.keys() == before.stored.keys()
 
     def prune(self, before: TableInEffect, written: Content) -> Content:
         """Keep each revocation, unless the file says `revoked = false`."""
@@ -94,9 +103,25 @@ class AccountsPart(OverridablePart):
 
     def prepare(self, before: TableInEffect, content: Content, draft: ConfigurationDraft) -> TableChange:
         changed = {name: entry for name, entry in content.items() if entry != before.content.get(name)}
+        accounts = build_accounts(draft.settings, self.database)
+
+        def require_admin(current: Mapping[str, Account]) -> None:
+            configured = [
+                build_configured_account(
+                    current.get(name) or Account(name=name), entry.get("roles", ()), is_revoked=entry == _REVOKED
+                )
+                for name, entry in changed.items()
+            ]
+            try:
+                accounts.require_remaining_admin(list(current.values()), configured)
+            except BadAccount as error:
+                raise NotSaved(f"The accounts were not changed: {error}.") from None
+
+        require_admin(before.stored)
 
         async def write(unit: Unit) -> None:
-            accounts, stored = Accounts(self.database), PersonalValues(self.database, unit)
+            require_admin({account.name: account for account in await unit.accounts.all()})
+            stored = PersonalValues(self.database, unit)
             for name, entry in changed.items():
                 await accounts.configure(unit, name, entry.get("roles", ()), draft.by, is_revoked=entry == _REVOKED)
                 if entry.get("addresses") == before.content.get(name, {}).get("addresses"):
@@ -113,7 +138,7 @@ class AccountsPart(OverridablePart):
                 "sign-on, invite them with `incident-commander people invite`."
             )
         warnings = [
-            f"{name} can no longer sign in, and loses their personal channels."
+            f"{name} can no longer sign in, is no longer paged, and loses their personal channels."
             for name in changed
             if name not in active and name in before.stored
         ]

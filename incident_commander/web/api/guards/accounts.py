@@ -3,7 +3,7 @@
 from fastapi import Request
 from pydantic import Field
 
-from incident_commander.core.access.accounts import MAX_TOKEN_DAYS
+from incident_commander.core.access.accounts import MAX_TOKEN_DAYS, NameTaken
 from incident_commander.core.access.identity import Identity, find_client_address
 from incident_commander.core.access.overview import (
     OwnCredential,
@@ -20,6 +20,7 @@ from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss
 
 from ..alerts.body import JsonBodyRouter
 from ..operators import GUARDED, Acting
+from ..problems import Refused
 from ..services import ApiServices
 
 
@@ -32,11 +33,12 @@ class RolesAsked(Value):
 class InvitationAsked(RolesAsked):
     """A request to invite a person.
 
-    If they already have an account, their password, sessions, tokens and push devices are revoked.
-    `GET /api/people/{name}/warnings` tells you beforehand whether they can then still be paged.
+    A name that is taken is refused, unless `reset` is true. That revokes the account's password, sessions, tokens and
+    push devices. `GET /api/people/{name}/warnings` tells you beforehand whether the person can then still be paged.
     """
 
     name: str
+    reset: bool = False
 
 
 class Invitation(Value):
@@ -103,7 +105,13 @@ def build_accounts_router(services: ApiServices, identity: Identity) -> JsonBody
     async def invite(asked: InvitationAsked, operator: Acting) -> Invitation:
         lost = await loss(asked.name, "invite")
         is_confirmed = has_fresh_sign_in(operator)
-        secret = await accounts.invite(asked.name, ",".join(asked.roles), operator.name, is_confirmed=is_confirmed)
+        try:
+            secret = await accounts.invite(
+                asked.name, ",".join(asked.roles), operator.name, resets=asked.reset, is_confirmed=is_confirmed
+            )
+        except NameTaken as error:
+            raise Refused(422, "name", asked.name, str(error), 'to reset it, send "reset": true') from error
+        await services.operations.personal_channels.load()
         return Invitation(url=build_account_url(identity.settings, secret), warnings=_if_any(lost.after))
 
     @router.put("/api/people/{name}/roles", summary="Replace a person's roles")
@@ -114,9 +122,10 @@ def build_accounts_router(services: ApiServices, identity: Identity) -> JsonBody
 
     @router.delete("/api/people/{name}", summary="Revoke a person's access, sessions and tokens")
     async def revoke(name: str, operator: Acting) -> RevokedPerson:
-        """Calendar addresses that the person copied still work until `POST /api/on-call/subscriptions/reset`."""
+        """Pages skip the person from now on, and their links and calendar subscriptions stop working."""
         lost = await loss(name, "revoke")
         revoked = describe_account(accounts, await accounts.revoke(name, operator.name))
+        await services.operations.personal_channels.load()
         return RevokedPerson(**revoked.model_dump(), warnings=_if_any(lost.after))
 
     @router.put("/api/account/password", status_code=204, summary="Change your password")

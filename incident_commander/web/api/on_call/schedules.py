@@ -7,6 +7,7 @@ from fastapi import APIRouter, Query, Response
 
 from incident_commander.core.base import get_utc_now
 from incident_commander.core.store import Database
+from incident_commander.oncall.duty.absences.requests import Actor
 from incident_commander.oncall.duty.subscriptions import grants_calendar_access, reset_subscriptions
 from incident_commander.oncall.duty.threads import compute_in_thread
 from incident_commander.oncall.service import Notifications
@@ -24,6 +25,7 @@ from .answers import build_json_response
 
 _Schedule = Annotated[str, Query(max_length=300, description="Only the shifts of this schedule")]
 _Person = Annotated[str, Query(max_length=300, description="Only the shifts of this person")]
+_Subscriber = Annotated[str, Query(max_length=300, description="The account for which the key was made")]
 _Offset = Annotated[int, Query(ge=0, description="How many schedules, people and shared channels to skip")]
 _Limit = Annotated[int, Query(ge=1, le=MAX_LISTED, description="How many of each to return")]
 _CALENDAR: dict[int | str, dict[str, object]] = {
@@ -42,10 +44,9 @@ def build_schedules_router(database: Database, notifications: Notifications, ser
     @router.get(
         "/api/on-call", summary="Who is on call now, next and in the coming week", response_model=OnCallOverview
     )
-    async def on_call(offset: _Offset = 0, limit: _Limit = MAX_LISTED) -> Response:
-        found = await build_on_call_overview(
-            database, notifications, server, get_utc_now(), slice(offset, offset + limit)
-        )
+    async def on_call(operator: Acting, offset: _Offset = 0, limit: _Limit = MAX_LISTED) -> Response:
+        reader, part = Actor.of(operator, notifications.routing), slice(offset, offset + limit)
+        found = await build_on_call_overview(database, notifications, server, get_utc_now(), part, reader)
         return await build_json_response(found, for_viewer=True)
 
     @router.get(
@@ -59,8 +60,9 @@ def build_schedules_router(database: Database, notifications: Notifications, ser
             if name and name not in names:
                 raise Refused(404, field, name, f"there is no such {field}", "GET /api/on-call lists them")
         headers = {"Cache-Control": "no-store", "Content-Disposition": 'attachment; filename="on-call.ics"'}
+        revoked = notifications.routing.directory.revoked
         written = await compute_in_thread(
-            partial(export_shift_calendar, known.snapshot(), schedule, person, get_utc_now()), for_viewer=True
+            partial(export_shift_calendar, known.snapshot(), schedule, person, get_utc_now(), revoked), for_viewer=True
         )
         return Response(written, headers=headers, media_type="text/calendar")
 
@@ -71,9 +73,12 @@ def build_schedules_router(database: Database, notifications: Notifications, ser
         responses=_CALENDAR,
     )
     async def subscription(
-        key: Annotated[str, Query(max_length=64)] = "", schedule: _Schedule = "", person: _Person = ""
+        key: Annotated[str, Query(max_length=64)] = "",
+        schedule: _Schedule = "",
+        person: _Person = "",
+        subscriber: _Subscriber = "",
     ) -> Response:
-        if not await grants_calendar_access(database, key, schedule, person):
+        if not await grants_calendar_access(database, key, schedule, person, subscriber):
             raise Refused(403, "key", "", "the key is wrong or was reset", "copy the address from /ops/on-call again")
         return await calendar(schedule, person)
 

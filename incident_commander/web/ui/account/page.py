@@ -148,7 +148,11 @@ def _people() -> rx.Component:
             AccountState.invite,
             render_text_field("Name or email address", "name", required=True, max_length=64),
             _roles(),
-            render_muted_text("Inviting someone again resets their password, sessions, tokens and push devices."),
+            render_checkbox(
+                "Reset the account if it exists. This ends its password, sessions, tokens and push devices.",
+                name="reset",
+                wide=True,
+            ),
             _confirmation("invite"),
         ),
         render_form_dialog(
@@ -166,7 +170,8 @@ def _people() -> rx.Component:
             AccountState.revoke,
             render_text_field("Name", "name", read_only=True),
             render_muted_text(
-                "Their sessions and tokens stop working immediately. Their past actions stay in the audit log."
+                "They are no longer paged, and their sessions, tokens and links stop working immediately. "
+                "Their past actions stay in the audit log."
             ),
             _confirmation("revoke"),
         ),

@@ -19,7 +19,6 @@ from incident_commander.core.access.rights import RIGHTS, Rights, parse_roles
 from incident_commander.core.base import Value
 from incident_commander.core.configuration.permission import require_fresh_sign_in
 from incident_commander.core.texts.reader_zone import format_local_time, use_reader_zone
-from incident_commander.oncall.duty.subscriptions import write_revocation_reminder
 from incident_commander.oncall.personal.losses import AccountChange, ChannelLoss, predict_channel_loss
 from incident_commander.web.views.operations import Operations
 
@@ -97,10 +96,10 @@ class AccountState(OperatorState):
     @handle_form(CONTROL, refresh_on_success)
     async def invite(self, operations: Operations, by: str, form: Form) -> str:
         _require_fresh_for_admin(form["roles"])
-        loss = await _confirmed_loss(self, form, "invite")
-        link = build_account_url(
-            get_access_service().identity.settings, await _get_accounts().invite(form["name"], form["roles"], by)
-        )
+        resets = bool(form["reset"])
+        loss = await _confirmed_loss(self, form, "invite") if resets else ChannelLoss()
+        secret = await _get_accounts().invite(form["name"], form["roles"], by, resets=resets)
+        link = build_account_url(get_access_service().identity.settings, secret)
         advice = f"Send this link to {form['name']}. It can be used once and expires in 7 days."
         settings = get_access_service().identity.settings
         warnings = (warn_of_local_link(settings), warn_of_limited_roles(settings, [form["roles"]]))
@@ -120,9 +119,10 @@ class AccountState(OperatorState):
     async def revoke(self, operations: Operations, by: str, form: Form) -> str:
         loss = await _confirmed_loss(self, form, "revoke")
         account = await _get_accounts().revoke(form["name"], by)
+        await operations.personal_channels.load()
         async with self:
             self.secret, self.secret_for, self.loss = "", "", loss.after
-        return f"Access was revoked for {account.name}. {await write_revocation_reminder(operations.database)}".strip()
+        return f"Access was revoked for {account.name}."
 
     async def _read(self) -> None:
         who, accounts = CALLER.get(), _get_accounts()

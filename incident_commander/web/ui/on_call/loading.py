@@ -4,10 +4,12 @@ from collections.abc import Mapping
 from datetime import datetime
 from urllib.parse import urlencode
 
+from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import Value, get_utc_now
 from incident_commander.core.health import ON_CALL_PATH
 from incident_commander.core.texts.reader_zone import format_local_time
+from incident_commander.oncall.duty.absences.requests import Actor
 from incident_commander.oncall.duty.outlook import copy_routing
 from incident_commander.oncall.duty.threads import compute_in_thread
 from incident_commander.oncall.phone_health import PhoneFailures
@@ -42,9 +44,10 @@ class OnCallChangeRow(Value):
     detail: str
 
 
-async def read_page(operations: Operations, rights: Rights, server: str, query: Mapping[str, str]) -> dict[str, object]:
+async def read_page(operations: Operations, who: Operator, server: str, query: Mapping[str, str]) -> dict[str, object]:
     """Return the values of `OnCallState` for the tab, the search and the page number in the query."""
     database, notifications = operations.database, operations.notifications
+    rights, reader = who.rights, Actor.of(who, notifications.routing)
     may_edit = rights.has("administer") and not notifications.has_routes_file
     revision, may_undo = 0, False
     if may_edit:
@@ -54,7 +57,7 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
     # The number of pages must not reveal what the routes contain to somebody who may not see them.
     file = None if query.get("tab") == "escalation" and not rights.has("read") else notifications.routing.file
     listing = OnCallListing.of(query, file)
-    found = await build_on_call_overview(database, notifications, server, get_utc_now(), listing)
+    found = await build_on_call_overview(database, notifications, server, get_utc_now(), listing, reader)
     routing = copy_routing(notifications.routing)
     people = routing.file.people if routing.file else {}
     expired = {

@@ -13,7 +13,12 @@ from incident_commander.core.texts.reader_zone import convert_to_reader_zone, ge
 from incident_commander.core.texts.wording import capitalise_first_letter
 from incident_commander.oncall.duty.changes import ShiftChange
 from incident_commander.oncall.schedules.model import Layer
-from incident_commander.oncall.schedules.wording import format_people, format_schedule_period, format_turns
+from incident_commander.oncall.schedules.wording import (
+    format_people,
+    format_schedule_period,
+    format_turns,
+    mark_revoked,
+)
 from incident_commander.web.views.on_call.addresses import AddressRow
 from incident_commander.web.views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview, TeamOverview
 
@@ -120,13 +125,11 @@ def build_schedule_card(
         week=[_turn(turn, now) for turn in schedule.week],
         days=[f"{day:%a} {day.day}" for day in days[:-1]],
         shifts=[_bar(turn, now, midnight, people) for turn in schedule.two_weeks if turn.start < days[-1]],
-        layers=[
-            _layer(f"{number} {schedule.name}", layer, schedule.time_zone) for number, layer in enumerate(layers, 1)
-        ],
+        layers=[_layer(f"{number} {schedule.name}", layer, schedule) for number, layer in enumerate(layers, 1)],
         overrides=[
             OverrideRow(
                 id=each.id,
-                who=each.person + each.in_place_of,
+                who=mark_revoked(each.person, schedule.revoked) + each.in_place_of,
                 when=_period(each.starts_at, each.ends_at, now),
                 note=f"Added by {each.by}" + (f": {each.reason}" if each.reason else ""),
             )
@@ -143,6 +146,8 @@ def build_recipient_row(recipient: RecipientOverview, account: str = "", expired
     """Convert a person or a shared channel to the row that the page shows."""
     services = (", ".join(recipient.services) or "No channel") + (f" · account: {account}" if account else "")
     problem = " ".join(f"The push device {name} has expired." for name in expired)
+    if recipient.revoked:
+        problem = "This person's access was revoked, so pages skip them."
     return RecipientRow(name=recipient.name, services=services, problem=problem, calendar_url=recipient.calendar_url)
 
 
@@ -180,23 +185,26 @@ def _bar(turn: OnCallTurn, now: datetime, midnight: datetime, people: Mapping[st
     return ShiftBar(turn=_turn(turn, now), left=f"{left}%", width=width, colour=colour)
 
 
-def _layer(key: str, layer: Layer, schedule_zone: str) -> LayerRow:
+def _layer(key: str, layer: Layer, schedule: ScheduleOverview) -> LayerRow:
     length = f"{layer.every} hours" if layer.rotation == "hourly" else f"{layer.turn_days} days"
     turn = layer.rotation.capitalize() if layer.every == 1 else f"Every {length}"
-    zone = ZoneInfo(layer.time_zone or schedule_zone)
+    zone = ZoneInfo(layer.time_zone or schedule.time_zone)
     rule = f"{turn} at {layer.handover:%H:%M} {zone.key}, from {layer.start:%a %d %b %Y}"
     rule += f" to {layer.end:%a %d %b %Y}" if layer.end else ""
     rule += "".join(f" · {each.written}" for each in layer.hours or ())
     limits = (("Applies from", layer.active_from), ("Applies until", layer.active_until))
     rule += "".join(f" · {label} {at.astimezone(zone):%a %d %b %Y, %H:%M}" for label, at in limits if at)
     rule += " · On call together with the previous layer" if layer.joins_previous else ""
+    if revoked := [person for person in schedule.revoked if person in layer.everybody]:
+        rule += f" · Revoked and not paged: {', '.join(revoked)}"
     return LayerRow(id=key, people=format_turns(layer.people), rule=rule)
 
 
 def _turn(turn: OnCallTurn, now: datetime) -> TurnRow:
     end = turn.end or convert_to_reader_zone(turn.start).replace(minute=0) + timedelta(days=1)
+    people = [mark_revoked(person, turn.revoked) for person in turn.people]
     return TurnRow(
-        who=format_people(turn.people) if turn.people else "Nobody",
+        who=format_people(people) if people else "Nobody",
         when=_period(turn.start, turn.end, now),
         is_gap=not turn.people,
         overridden=turn.overridden,

@@ -224,7 +224,7 @@ class OnCallState(OperatorState):
             query = self.router.url.query_parameters
             with use_reader_zone(get_viewer_zone(self)):  # an action also calls this method, and actions run in UTC
                 shown = await read_page(
-                    get_running_services().operations, CALLER.get().rights, find_server_url(self.router), query
+                    get_running_services().operations, CALLER.get(), find_server_url(self.router), query
                 )
                 shown |= await read_absences(get_running_services().operations, CALLER.get())
             is_first = shown["may_edit"] and not shown["has_routes"]

@@ -23,6 +23,7 @@ from incident_commander.incidents.slack.threads import (
     list_unanswered_mentions,
     update_waiting_question,
 )
+from incident_commander.incidents.slack.users import SlackUser
 from incident_commander.oncall.channels import SlackOverHttps, SlackRefused
 from incident_commander.oncall.channels.slack import Posted
 from incident_commander.oncall.incident_text import build_incident_url
@@ -41,7 +42,6 @@ MAX_ATTEMPTS = 4
 MAX_QUESTION_AGE = timedelta(hours=1)
 """The age at which a waiting question is discarded. Questions can reach this age during an outage, for example."""
 _INCIDENT = re.compile(r"(?:https?://\S*/)?\b(inc-\w+)\S*", re.ASCII)
-_NOT_ALLOWED = "You cannot ask questions here, because you are not in IC_SLACK_APPROVERS."
 _NO_ROLE = "Your account may not read this incident."
 _NO_INCIDENT = "This thread is not about a known incident. Add the incident's ID or link to your question."
 _FAILED = "The question could not be answered. See the server's log."
@@ -57,7 +57,7 @@ class SlackThreads:
 
     Attributes:
         channel: The only channel in which a thread can be linked to an incident by its ID.
-        approvers: The IDs of the users who may ask questions. If it is empty, everyone in the channel may ask.
+        approvers: The IDs of the users who may ask questions without a linked account.
         page: The URL of /ops.
     """
 
@@ -81,7 +81,7 @@ class SlackThreads:
         if incident is None and mention.channel != self.channel:
             return False
         async with self.operations.database.write() as unit:
-            if incident is None and self._may_ask(mention):
+            if incident is None and not self._recognise(mention).refusal:
                 incident = await _link_named(unit, mention)
             text = _INCIDENT.sub(lambda named: "" if named[1] == incident else named[0], mention.text)
             return await add_waiting(unit, mention.updated({"incident": incident or "", "text": text}))
@@ -117,14 +117,14 @@ class SlackThreads:
         await self._store(mention, is_done=True)
 
     async def _answers(self, mention: SlackMention) -> AsyncGenerator[Exchange]:
-        if not self._may_ask(mention) or not mention.incident:
-            yield _notice(_NO_INCIDENT if self._may_ask(mention) else _NOT_ALLOWED)
+        user = self._recognise(mention)
+        if user.refusal or not mention.incident:
+            yield _notice(f"You cannot ask questions here, because {user.refusal}." if user.refusal else _NO_INCIDENT)
             return
         operations, asker = self.operations, Asker(f"slack-{mention.channel}-{mention.thread_ts}", may_spend=True)
         try:
             data = await IncidentData.of_stored(mention.incident, operations.database, operations.environments)
-            rights = operations.notifications.routing.directory.find_rights(mention.user)
-            if not rights.has("read", data.record.incident.established_services):
+            if not user.rights.has("read", data.record.incident.established_services):
                 yield _notice(_NO_ROLE)
                 return
             data = replace(
@@ -171,8 +171,8 @@ class SlackThreads:
 
         await retry_during_outage(store)
 
-    def _may_ask(self, mention: SlackMention) -> bool:
-        return not self.approvers or mention.user in self.approvers
+    def _recognise(self, mention: SlackMention) -> SlackUser:
+        return SlackUser.recognise(self.operations.notifications.routing, self.approvers, mention.user)
 
 
 async def _link_named(unit: Unit, mention: SlackMention) -> IncidentId | None:

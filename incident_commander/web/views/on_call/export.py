@@ -1,7 +1,7 @@
 """Writes the shifts of a schedule or of a person as an iCalendar file."""
 
 import hashlib
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from datetime import datetime, timedelta
 from itertools import groupby, pairwise
 
@@ -10,6 +10,7 @@ lazy import icalendar
 from incident_commander.oncall.duty.roster import OnCall
 from incident_commander.oncall.schedules.shifts import BEHIND
 from incident_commander.oncall.schedules.turns import Turn
+from incident_commander.oncall.schedules.wording import mark_revoked
 
 EXPORTED = timedelta(days=90)
 """How far into the future shifts are exported. Schedules that are imported from calendars cover a shorter period."""
@@ -19,7 +20,9 @@ _LOOK_BACK_DAYS = (8, 64, 512, 4096, 32768)
 """How far back to look for the start of a running shift. Each step is tried only if the one before it is too short."""
 
 
-def export_shift_calendar(on_call: OnCall, schedule: str, person: str, now: datetime) -> bytes:
+def export_shift_calendar(
+    on_call: OnCall, schedule: str, person: str, now: datetime, revoked: Collection[str] = ()
+) -> bytes:
     """Return the shifts with their overrides, in UTC. If `schedule` or `person` is empty, that filter is ignored."""
     calendar = icalendar.Calendar()
     calendar.add("VERSION", "2.0")
@@ -41,7 +44,7 @@ def export_shift_calendar(on_call: OnCall, schedule: str, person: str, now: date
                 event.add("DTSTAMP", now)
                 event.add("DTSTART", start)
                 event.add("DTEND", end)
-                event.add("SUMMARY", f"On Call - {who} - {name}")
+                event.add("SUMMARY", f"On Call - {mark_revoked(who, revoked)} - {name}")
                 event.add("TRANSP", "TRANSPARENT")
                 events.append(event.to_ical())
     written: bytes = calendar.to_ical()

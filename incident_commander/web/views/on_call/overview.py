@@ -2,7 +2,6 @@
 
 from datetime import datetime, timedelta
 from typing import Literal
-from urllib.parse import urlencode
 
 from pydantic import Field
 
@@ -12,6 +11,7 @@ from incident_commander.core.oncall.override import Override
 from incident_commander.core.store import Database
 from incident_commander.core.texts.messages import format_as_sentence
 from incident_commander.incidents.event_text import describe_ledger_event
+from incident_commander.oncall.duty.absences.requests import Actor
 from incident_commander.oncall.duty.backups import describe_missing_backups
 from incident_commander.oncall.duty.outlook import OnCallOutlook, copy_routing
 from incident_commander.oncall.duty.roster import NEAR_FUTURE, WEEK, OnCall
@@ -31,6 +31,7 @@ MAX_CHANGES = 10
 MAX_LISTED = 1000
 """How many schedules, people and shared channels one overview lists, of each."""
 TWO_WEEKS = timedelta(days=14)
+_VISITOR = Actor("")
 _CHANGES: tuple[EventKind, ...] = (
     "override.set",
     "override.removed",
@@ -51,12 +52,14 @@ class OnCallTurn(Value):
     Attributes:
         start: When the turn starts. For the current turn, this is the time of the request.
         end: When the turn ends. It is null if the turn does not end within a year.
+        revoked: Those of the people whose access was revoked. Pages skip them.
     """
 
     start: UtcDatetime
     end: UtcDatetime | None
     people: tuple[str, ...]
     overridden: bool
+    revoked: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
 
 
 class ScheduleOverview(Value):
@@ -67,7 +70,9 @@ class ScheduleOverview(Value):
         week: The turns of the coming seven days, beginning with `now`.
         two_weeks: The turns of the coming 14 days, beginning with `now`.
         backup_of: The rotation whose backup this schedule is, if any.
-        overrides: The current and future overrides.
+        overrides: The current and future overrides. A reason is empty unless the caller is one of the override's two
+            people, or may add overrides.
+        revoked: The people in the schedule or in its overrides whose access was revoked.
         calendar_url: The URL at which calendar apps can subscribe to the schedule. The URL does not require sign-in.
     """
 
@@ -83,6 +88,7 @@ class ScheduleOverview(Value):
     overrides: tuple[Override, ...]
     problems: tuple[str, ...]
     calendar_url: str
+    revoked: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
 
 
 class RecipientOverview(Value):
@@ -91,11 +97,13 @@ class RecipientOverview(Value):
     Attributes:
         services: The kind of each channel, such as `ntfy`.
         calendar_url: The URL of a calendar with the person's shifts in all schedules. It is empty for a shared channel.
+        revoked: Whether the person's access was revoked.
     """
 
     name: str
     services: tuple[str, ...]
     calendar_url: str = ""
+    revoked: bool = Field(default=False, exclude_if=lambda revoked: not revoked)
 
 
 class TeamOverview(Value):
@@ -121,7 +129,8 @@ class OnCallOverview(Value):
         routes_problem: Why the last change to the routes file was rejected. It is empty if the change was accepted.
         routes_difference: How this worker's routes differ from the leader's. It is empty if they are the same.
         routes_warnings: The patterns in the routes that probably cannot match, with what to write instead.
-        unreachable: A warning for each person who has no channel, but is in a route or is on call within a week.
+        unreachable: A warning for each person who has no channel, but is in a route or is on call within a week, and
+            one about the revoked people who are still scheduled.
         unconnected: A warning about the phone numbers and email addresses whose service is not connected.
         changes: The changes to the overrides and to the saved routes, newest first.
         missing_backups: A warning for each listed schedule whose backup is on call too, or is away, within a week.
@@ -152,6 +161,7 @@ async def build_on_call_overview(
     server: str,
     now: datetime,
     part: slice | OnCallListing = slice(0, MAX_LISTED),
+    reader: Actor = _VISITOR,
 ) -> OnCallOverview:
     """Return the on-call overview as of `now`.
 
@@ -163,7 +173,7 @@ async def build_on_call_overview(
     found = OnCallOverview(routes_problem=notifications.routes_problem, routes_difference=difference)
     if notifications.routing.file is None:
         return found
-    keys = await load_subscription_keys(database)
+    keys = await load_subscription_keys(database, reader.name)
     async with database.read() as unit:
         events = await unit.ledger.newest_of(INSTALLATION, _CHANGES, MAX_CHANGES)
         failures = describe_failures(await notifications.phone_health.read_failures(unit))
@@ -171,7 +181,9 @@ async def build_on_call_overview(
     changes = tuple(OverrideChange(at=each.occurred_at, title=text.title, detail=text.detail) for each, text in texts)
     found = found.updated({"changes": changes, "phone_warnings": tuple(map(format_as_sentence, failures))})
     routing = copy_routing(notifications.routing)
-    return await compute_in_thread(lambda: _with_routes(found, routing, keys, server, now, part), for_viewer=True)
+    return await compute_in_thread(
+        lambda: _with_routes(found, routing, keys, server, now, part, reader), for_viewer=True
+    )
 
 
 def _with_routes(
@@ -181,10 +193,10 @@ def _with_routes(
     server: str,
     now: datetime,
     part: slice | OnCallListing,
+    reader: Actor,
 ) -> OnCallOverview:
     def url(schedule: str = "", person: str = "") -> str:
-        named = {"schedule": schedule} if schedule else {"person": person}
-        return f"{server}{SUBSCRIPTION_PATH}?{urlencode(named | {'key': keys.of(schedule, person)})}"
+        return f"{server}{SUBSCRIPTION_PATH}?{keys.build_query(schedule, person)}"
 
     on_call, file = routing.on_call, routing.file
     if file is None or on_call is None:  # the first change was undone in the meantime
@@ -202,7 +214,10 @@ def _with_routes(
         "unreachable": routing.describe_unreachable_people(now),
         "unconnected": check_unconnected_addresses(routing.directory),
         "phone_warnings": tuple(filter(None, (*found.phone_warnings, *of_numbers))),
-        "schedules": tuple(_schedule(on_call, name, url(schedule=name), now) for name in shown("schedules")),
+        "schedules": tuple(
+            _schedule(on_call, name, url(schedule=name), now, routing.directory.revoked, reader)
+            for name in shown("schedules")
+        ),
         "people": tuple(
             _recipient(routing, name, url(person=name) if file.schedules else "") for name in shown("people")
         ),
@@ -216,19 +231,24 @@ def _with_routes(
     return found.updated(listed)
 
 
-def _schedule(on_call: OnCall, name: str, calendar_url: str, now: datetime) -> ScheduleOverview:
+def _schedule(
+    on_call: OnCall, name: str, calendar_url: str, now: datetime, revoked: frozenset[str], reader: Actor
+) -> ScheduleOverview:
     turns = [
         OnCallTurn(
             start=turn.start,
             end=turn.end if turn.end < now + NEAR_FUTURE else on_call.next_change(name, turn.start),
             people=turn.people,
             overridden=turn.overridden,
+            revoked=tuple(person for person in turn.people if person in revoked),
         )
         for turn in on_call.turns(name, now, now + NEAR_FUTURE)
     ]
     week = tuple(turn for turn in turns if turn.start < now + WEEK)
     schedule = on_call.schedules[name]
-    overrides = (each for each in on_call.overrides if each.schedule == name and each.ends_at > now)
+    current = (override for override in on_call.overrides if override.schedule == name and override.ends_at > now)
+    overrides = [_hide_reason(override, reader) for override in current]
+    people = on_call.members(name, now).union(*(turn.people for turn in turns), (cover.person for cover in overrides))
     return ScheduleOverview(
         name=name,
         kind=_kind(schedule),
@@ -242,7 +262,14 @@ def _schedule(on_call: OnCall, name: str, calendar_url: str, now: datetime) -> S
         overrides=tuple(sorted(overrides, key=lambda each: each.starts_at)),
         problems=on_call.problems(name, now),
         calendar_url=calendar_url,
+        revoked=tuple(sorted(people & revoked)),
     )
+
+
+def _hide_reason(override: Override, reader: Actor) -> Override:
+    """Remove a reason, which can be private, unless the reader may act for one of the override's two people."""
+    may_read = reader.may_act_for(override.person) or reader.may_act_for(override.replaces or "")
+    return override if may_read else override.updated({"reason": ""})
 
 
 def _kind(schedule: Schedule) -> Literal["rotation", "ical", "pagerduty"]:
@@ -254,7 +281,8 @@ def _kind(schedule: Schedule) -> Literal["rotation", "ical", "pagerduty"]:
 def _recipient(routing: Routing, name: str, calendar_url: str) -> RecipientOverview:
     channels = routing.by_name[name].channels
     services = tuple(parse_channel_service(channel.removeprefix(f"{name}: ")) for channel in channels)
-    return RecipientOverview(name=name, services=services, calendar_url=calendar_url)
+    revoked = name in routing.directory.revoked
+    return RecipientOverview(name=name, services=services, calendar_url=calendar_url, revoked=revoked)
 
 
 def parse_channel_service(channel: str) -> str:

@@ -4,7 +4,7 @@ from collections.abc import Collection, Mapping
 from datetime import timedelta
 
 from incident_commander.core.access import Operator
-from incident_commander.core.access.accounts import list_unexpired_credentials
+from incident_commander.core.access.accounts import is_renewable, list_unexpired_credentials
 from incident_commander.core.access.identity import SHORT_SESSION
 from incident_commander.core.base import Value
 from incident_commander.core.event import Update
@@ -29,7 +29,7 @@ class TeamView(Value):
 
     Attributes:
         has_account: Whether the viewer is signed in with an account, and not with the operator token.
-        may_create_account: Whether no account that can be used, or that was revoked, has the viewer's name.
+        may_create_account: Whether the viewer's name is free, or has only an admin's invitation that is still open.
         devices: The names of the viewer's personal channels.
         stays_signed_in: Whether one of the viewer's devices stays signed in, or the viewer has no choice about that.
         can_check_address: Whether IC_PUBLIC_URL is set.
@@ -87,7 +87,7 @@ async def build_team_view(operations: Operations, admin: Operator) -> TeamView:
     devices = operations.personal_channels.entries(admin.name) if admin.has_account else ()
     return TeamView(
         has_account=admin.has_account,
-        may_create_account=account is None or not (account.password_hash or account.subject or account.revoked),
+        may_create_account=account is None or (not account.revoked and is_renewable(account, admin.name, ["admin"])),
         devices=", ".join(device.name for device in devices),
         stays_signed_in=stays_signed_in,
         address_rows=(address,),

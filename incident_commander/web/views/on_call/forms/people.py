@@ -27,7 +27,12 @@ def build_person_form(draft: RoutesDraft, name: str) -> Form:
         build_select_field(
             "account", "Account", person.get("account", "") if name else _INVITE_APPROVER, choices, wide=True
         ),
-        FormField(name="names", label="Other names in calendars", value=", ".join(person.get("names", ())), wide=True),
+        FormField(
+            name="names",
+            label="Other names in calendars, and Slack member ID",
+            value=", ".join(person.get("names", ())),
+            wide=True,
+        ),
         FormField(name="time_zone", label="Time zone", example="Europe/Berlin", value=person.get("time_zone", "")),
     ]
 
