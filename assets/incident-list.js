@@ -21,6 +21,13 @@ function select(rows, on) {
   listeners.forEach((listener) => listener());
 }
 
+// A command changes only what is shown, so a row that a search, a page or a closed section hides leaves the selection.
+function deselectHidden() {
+  if (!selected.size) return;
+  const shown = new Set(elements().map(idOf));
+  select([...selected.values()].filter(({ id }) => !shown.has(id)), false);
+}
+
 const clear = () => select([...selected.values()], false);
 const isSelectable = (row) => !row.practice && row.group !== "over";
 function actionOf(row) {
@@ -85,6 +92,7 @@ export function useSections(sections, listed, address, outage, plot) {
     select(changed.filter(isSelectable), true);
     select(changed.filter((row) => !isSelectable(row)), false);
   });
+  useLayoutEffect(deselectHidden);
   useLayoutEffect(() => {
     // A row that moves to another section is a new element, which has lost the focus.
     if (list.focused && !list.focused.isConnected && document.activeElement === document.body) {
@@ -168,6 +176,7 @@ function listen(list) {
   for (const type of ["pointermove", "pointerdown", "keydown"]) {
     on(type, ({ target }) => target.closest?.(ROWS) && (list.usedAt = Date.now()));
   }
+  document.addEventListener("toggle", deselectHidden, { signal: stop.signal, capture: true }); // it does not bubble
   on("focusin", ({ target }) => (list.focused = target.closest(`${ROWS} li`)));
   on("keydown", (event) => pressed(list, event));
   on("click", (event) => {

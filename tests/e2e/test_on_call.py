@@ -162,6 +162,20 @@ def test_selected_incidents_stay_selected_and_are_silenced_and_closed_together(s
     assert viewer.errors == []
 
 
+def test_a_search_removes_the_incidents_that_it_hides_from_the_selection(server, viewer):
+    (_, hidden), (_, shown) = opened(server), opened(server)
+    page = viewer.open(f"/ops?q={hidden}")
+    sign_in(page)
+    page.locator("#incidents li").get_by_role("checkbox").click()
+    expect(page.locator("#selection")).to_contain_text("1 selected")
+    page.locator(".incident-search [name=q]").fill(shown)
+    page.keyboard.press("Enter")
+    expect(page.locator("#incidents")).to_contain_text(shown)
+    expect(page.locator("#selection")).to_be_hidden()
+    page.locator("#incidents li").get_by_role("checkbox").click()
+    expect(page.locator("#selection")).to_contain_text("1 selected")
+
+
 def test_the_focus_goes_to_the_content_when_the_button_that_opened_a_dialog_is_hidden(server, viewer):
     _, name = opened(server)
     page = viewer.open(f"/ops?q={name}")
