@@ -515,8 +515,8 @@ class Settings(BaseSettings):
     )
     ai_text_in_messages: bool = Field(
         default=False,
-        description="Whether notifications, the card and Slack may contain the model's own title and summary. If "
-        "unset, the answer that was saved on the Setup page applies.",
+        description="Whether notifications, the card and Slack may contain the model's own title and summary, and "
+        "whether it answers questions in Slack. If unset, the answer that was saved on the Setup page applies.",
     )
     ai_practice: bool = Field(default=False, description="Whether demo incidents use AI services too.")
     ai_region: str = Field(

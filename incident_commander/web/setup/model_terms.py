@@ -47,7 +47,7 @@ WHAT_IS_CREATED = (
 TEXT_QUESTION = "May notifications, the summary that they link to, and Slack contain the model's own text?"
 TEXT_EXPLANATION = (
     "People then get the model's title and one sentence, labelled as unverified. That text can repeat details from "
-    "your logs to everybody who reads the channel. This choice does not affect answers to questions in Slack."
+    "your logs to everybody who reads the channel. The model then also answers questions in Slack."
 )
 
 # What the monthly cost assumes: the incidents in a month, and the use for each of them.

@@ -44,6 +44,10 @@ MAX_QUESTION_AGE = timedelta(hours=1)
 _INCIDENT = re.compile(r"(?:https?://\S*/)?\b(inc-\w+)\S*", re.ASCII)
 _NO_ROLE = "Your account may not read this incident."
 _NO_INCIDENT = "This thread is not about a known incident. Add the incident's ID or link to your question."
+_TEXT_NOT_ALLOWED = (
+    "The model was not asked, because an admin has not allowed its text in Slack. Ask on the incident's page instead."
+)
+_ROLE_TOO_NARROW = "The model was not asked, because in Slack that needs the responder role for all services."
 _FAILED = "The question could not be answered. See the server's log."
 
 log = logging.getLogger(__name__)
@@ -121,7 +125,8 @@ class SlackThreads:
         if user.refusal or not mention.incident:
             yield _notice(f"You cannot ask questions here, because {user.refusal}." if user.refusal else _NO_INCIDENT)
             return
-        operations, asker = self.operations, Asker(f"slack-{mention.channel}-{mention.thread_ts}", may_spend=True)
+        operations, obstacle = self.operations, self._explain_why_no_model(user)
+        asker = Asker(f"slack-{mention.channel}-{mention.thread_ts}", may_spend=not obstacle)
         try:
             data = await IncidentData.of_stored(mention.incident, operations.database, operations.environments)
             if not user.rights.has("read", data.record.incident.established_services):
@@ -132,10 +137,20 @@ class SlackThreads:
             )
             async with contextlib.aclosing(operations.conversations.ask(data, asker, mention.text)) as answers:
                 async for exchange in answers:
-                    yield exchange
+                    yield (
+                        exchange.updated({"note": obstacle})
+                        if obstacle and operations.conversations.model
+                        else exchange
+                    )
         except Exception:  # one question must not hold up the others
             log.exception("incident=<%s> | a question from Slack could not be answered", mention.incident)
             yield _notice(_FAILED)
+
+    def _explain_why_no_model(self, user: SlackUser) -> str:
+        """Return an empty string if a model may answer. It reads all services, and the whole channel sees its text."""
+        if not self.message_text.may_quote_model:
+            return _TEXT_NOT_ALLOWED
+        return "" if user.rights.has("respond") else _ROLE_TOO_NARROW
 
     async def _show(self, mention: SlackMention, message: JsonObject, *, is_final: bool) -> SlackMention:
         """Post or update the reply. Partial answers are skipped when they would exceed Slack's rate limit."""
