@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from pydantic import JsonValue
 
 from incident_commander.alerts import BadAlert, Parsed, parse_alertmanager, parse_prometheus
-from incident_commander.alerts.parsing.limits import MAX_ALERTS, MAX_LABELS, MAX_TEXT_CHARACTERS
+from incident_commander.alerts.parsing.limits import MAX_ALERTS, MAX_TEXT_CHARACTERS
 from incident_commander.core.base import JsonObject
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
@@ -108,7 +108,6 @@ def test_the_severity_is_read_by_a_stated_mapping(labels: JsonObject, severity: 
         ({"labels": {}}, "alerts[0].labels"),
         ({"labels": []}, "alerts[0].labels"),
         ({"labels": None}, "alerts[0].labels"),
-        ({"labels": {f"l{i}": "x" for i in range(MAX_LABELS + 1)}}, "alerts[0].labels"),
     ],
 )
 def test_a_bad_field_is_named_with_its_value_and_a_remedy(changes: JsonObject, field: str) -> None:

@@ -25,6 +25,7 @@ from ..parsing.fields import (
     read_object,
     truncate_alert_text,
     truncate_identifying_text,
+    truncate_labels,
 )
 from ..parsing.labels import compute_fingerprint, find_service_in_labels
 from ..parsing.limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
@@ -102,7 +103,7 @@ def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[
     if not message:
         raise BadAlert("message", fields.get("message"), "an alert needs a message", "send a text that is not empty")
     # The ID keeps the labels of different aliases apart, and an alert without labels would only name another.
-    labels = dict(list(labels.items())[: MAX_LABELS - 1]) | {"opsgenie_tiny_id": compute_tiny_id(identity)}
+    labels = truncate_labels(labels, MAX_LABELS - 1) | {"opsgenie_tiny_id": compute_tiny_id(identity)}
     listed = {**lists, "responders": _responders(fields.get("responders"))}
     links = [text for name, text in details.items() if name.lower() in _LINKS]
     labelled = ({"alertname": message} | stated | labels, *group)

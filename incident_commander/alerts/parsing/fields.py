@@ -14,6 +14,8 @@ from functools import lru_cache
 from pydantic import JsonValue
 
 from .bad_alert import BadAlert, format_rejected_value
+from .essential import select_essential_names
+from .labels import compute_fingerprint
 from .limits import (
     MAX_AHEAD,
     MAX_ANNOTATIONS,
@@ -23,6 +25,9 @@ from .limits import (
     MAX_TEXT_CHARACTERS,
     MIN_START_TIME,
 )
+
+OMITTED_LABELS = "omitted_labels"
+"""The label that stands for those that an alert had beyond the limit."""
 
 _TIME_REMEDY = "send an RFC 3339 time with an offset, such as 2026-01-31T12:00:00Z"
 _UNSTORABLE = re.compile("[\x00\ud800-\udfff]")
@@ -53,31 +58,43 @@ def read_object(value: JsonValue, field: str) -> dict[str, JsonValue]:
     return value
 
 
-def read_labels(value: JsonValue, field: str, limit: int) -> dict[str, str]:
+def read_labels(value: JsonValue, field: str, limit: int, notes: list[str] | None = None) -> dict[str, str]:
     """Parse an alert's labels.
 
     At least one is required, because the labels identify the alert. Empty labels are ignored.
 
-    A value that is too long is shortened and given a hash suffix, so that it stays unique.
+    A value that is too long is shortened and given a hash suffix, so that it stays unique. Labels beyond `limit` are
+    replaced by one label with their hash. Both are reported in `notes`.
     """
-    labels = read_optional_labels(value, field, limit)
+    labels = read_optional_labels(value, field, limit, notes)
     if not labels:
         raise BadAlert(field, value, "there are no labels, so the alert has no identity", "send at least `alertname`")
     return labels
 
 
-def read_optional_labels(value: JsonValue, field: str, limit: int) -> dict[str, str]:
+def read_optional_labels(value: JsonValue, field: str, limit: int, notes: list[str] | None = None) -> dict[str, str]:
     """Parse labels as `read_labels` does, but allow an empty set of labels."""
-    entries = read_object({} if value is None else value, field)
-    if len(entries) > limit:
-        raise BadAlert(field, entries, f"there are {len(entries)} entries", f"send at most {limit}")
-    read = {
-        truncate_identifying_text(name, MAX_NAME_CHARACTERS): truncate_identifying_text(
-            convert_json_to_text(entry), MAX_LABEL_CHARACTERS
-        )
-        for name, entry in entries.items()
-    }
-    return {name: text for name, text in read.items() if name and text}
+    notes = [] if notes is None else notes
+    labels: dict[str, str] = {}
+    for name, entry in read_object({} if value is None else value, field).items():
+        if name and (text := convert_json_to_text(entry)):
+            if len(name) > MAX_NAME_CHARACTERS or len(text) > MAX_LABEL_CHARACTERS:
+                notes.append(f"{field}[{name[:40]!r}] is too long and was shortened")
+            short_name = truncate_identifying_text(name, MAX_NAME_CHARACTERS)
+            labels[short_name] = truncate_identifying_text(text, MAX_LABEL_CHARACTERS)
+    if len(labels) > limit:
+        notes.append(f"{field} has {len(labels)} entries, and {limit - 1} of them were kept")
+    return truncate_labels(labels, limit)
+
+
+def truncate_labels(labels: dict[str, str], limit: int) -> dict[str, str]:
+    """Return at most `limit` labels. One of them has a hash of those left out, so that different alerts stay apart."""
+    if len(labels) <= limit:
+        return labels
+    kept = select_essential_names(labels.keys() - {OMITTED_LABELS}, limit - 1)
+    omitted = {name: text for name, text in labels.items() if name not in kept}
+    mark = f"{len(omitted)} labels, hash {compute_fingerprint(omitted)[:16]}"
+    return {name: text for name, text in labels.items() if name in kept} | {OMITTED_LABELS: mark}
 
 
 def read_annotations(value: JsonValue, field: str, notes: list[str]) -> dict[str, str]:
@@ -93,9 +110,11 @@ def read_annotations(value: JsonValue, field: str, notes: list[str]) -> dict[str
             return {"annotations": truncate_alert_text(convert_json_to_text(value))}
         return {}
     if len(value) > MAX_ANNOTATIONS:
-        notes.append(f"{field} has {len(value)} entries, and the first {MAX_ANNOTATIONS} were kept")
+        notes.append(f"{field} has {len(value)} entries, and {MAX_ANNOTATIONS} of them were kept")
+        kept = select_essential_names(value, MAX_ANNOTATIONS)
+        value = {name: entry for name, entry in value.items() if name in kept}
     read: dict[str, str] = {}
-    for name, entry in list(value.items())[:MAX_ANNOTATIONS]:
+    for name, entry in value.items():
         if name and (text := convert_json_to_text(entry)):
             if len(text) > MAX_TEXT_CHARACTERS:
                 notes.append(f"{field}[{name[:40]!r}] has {len(text)} characters and was shortened")
@@ -151,6 +170,13 @@ def read_text(value: JsonValue, field: str, limit: int = MAX_TEXT_CHARACTERS) ->
         what = "a NUL character" if found[0] == "\x00" else "half a surrogate pair"
         raise BadAlert(field, value, f"the text contains {what}", "leave it out")
     return value
+
+
+def read_shortened_text(value: JsonValue, field: str, limit: int = MAX_TEXT_CHARACTERS) -> str:
+    """Validate a string as `read_text` does, but shorten one that is too long in a way that keeps it unique."""
+    if isinstance(value, str) and len(value) > limit:
+        return truncate_identifying_text(value, limit)
+    return read_text(value, field, limit)
 
 
 def read_url(value: JsonValue, field: str, notes: list[str]) -> str:

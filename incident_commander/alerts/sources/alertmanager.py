@@ -62,7 +62,7 @@ def _read(
     group_status: JsonValue, received_at: datetime, entry: JsonValue, field: str, notes: list[str]
 ) -> Alert | None:
     fields = read_object(entry, field)
-    labels = read_labels(fields.get("labels"), f"{field}.labels", MAX_LABELS)
+    labels = read_labels(fields.get("labels"), f"{field}.labels", MAX_LABELS, notes)
     status = read_status(fields.get("status") or group_status, f"{field}.status", notes)
     if status is None:
         return None

@@ -10,7 +10,7 @@ from datetime import datetime
 from pydantic import JsonValue
 
 from ..parsing.bad_alert import BadAlert
-from ..parsing.fields import read_object, read_text, read_time
+from ..parsing.fields import read_object, read_shortened_text, read_time
 from ..parsing.limits import MAX_AHEAD, MAX_LABEL_CHARACTERS
 
 _MAX_ID_CHARACTERS = 128
@@ -48,7 +48,7 @@ class EventBridgeEvent:
             BadAlert: The field is not a string.
         """
         value = self.detail.get(name)
-        return "" if value is None else read_text(value, f"detail.{name}")
+        return "" if value is None else read_shortened_text(value, f"detail.{name}")
 
 
 def read_event(body: Mapping[str, JsonValue], received_at: datetime) -> EventBridgeEvent:
@@ -68,14 +68,14 @@ def read_event(body: Mapping[str, JsonValue], received_at: datetime) -> EventBri
         account=_read_filled(body.get("account"), "account", _MAX_ID_CHARACTERS),
         region=_read_filled(body.get("region"), "region", _MAX_ID_CHARACTERS),
         at=at,
-        resource=read_text(resource, "resources[0]", MAX_LABEL_CHARACTERS),
+        resource=read_shortened_text(resource, "resources[0]", MAX_LABEL_CHARACTERS),
         detail=read_object(body.get("detail"), "detail"),
         received_at=received_at,
     )
 
 
 def _read_filled(value: JsonValue, field: str, limit: int) -> str:
-    text = read_text(value, field, limit)
+    text = read_shortened_text(value, field, limit)
     if not text:
         raise BadAlert(field, value, "this is empty", "send the event unchanged, as EventBridge delivers it")
     return text

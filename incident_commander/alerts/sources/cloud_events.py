@@ -10,7 +10,7 @@ from urllib.parse import unquote
 from pydantic import JsonValue
 
 from ..parsing.bad_alert import BadAlert, Parsed
-from ..parsing.fields import read_object, read_starts_at, read_text
+from ..parsing.fields import read_object, read_shortened_text, read_starts_at
 from ..parsing.limits import MAX_LABEL_CHARACTERS
 from ..parsing.lists import read_list
 from .generic import Carrier, read_generic
@@ -91,4 +91,4 @@ def _read_event(
 def _read_attribute(value: JsonValue, field: str) -> str:
     if value is None or value == "":
         raise BadAlert(field, value, "this attribute is missing", "send id, source and type with every event")
-    return read_text(value, field, MAX_LABEL_CHARACTERS)
+    return read_shortened_text(value, field, MAX_LABEL_CHARACTERS)

@@ -12,7 +12,6 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from itertools import islice
 from urllib.parse import quote
 
 from pydantic import JsonValue
@@ -27,8 +26,8 @@ from ..parsing.fields import (
     read_labels,
     read_object,
     read_optional_labels,
+    read_shortened_text,
     read_starts_at,
-    read_text,
     truncate_alert_text,
 )
 from ..parsing.labels import compute_fingerprint, find_service_in_labels
@@ -121,7 +120,7 @@ def read_alarm_event(event: Mapping[str, JsonValue], origin: Origin) -> Parsed:
         name=name,
         account=origin.account,
         region=origin.region,
-        arn=read_text(arn, "resources[0]", MAX_LABEL_CHARACTERS),
+        arn=read_shortened_text(arn, "resources[0]", MAX_LABEL_CHARACTERS),
         state=_text(state.get("value"), "detail.state.value"),
         at=_time(state.get("timestamp"), "detail.state.timestamp", origin),
         metrics=tuple(_event_metrics(configuration.get("metrics"), "detail.configuration.metrics")),
@@ -239,7 +238,7 @@ def _tags(value: JsonValue) -> dict[str, str]:
 
     EventBridge sends them as an object, and SNS sends them as a list.
     """
-    return read_optional_labels(dict(islice(parse_tags(value), MAX_LABELS)), "the alarm's tags", MAX_LABELS)
+    return read_optional_labels(dict(parse_tags(value)), "the alarm's tags", MAX_LABELS)
 
 
 def _tag_labels(tags: Mapping[str, str], labels: Mapping[str, str]) -> dict[str, str]:
@@ -328,17 +327,15 @@ def _time(value: JsonValue, field: str, origin: Origin) -> datetime:
 def _list(value: JsonValue, field: str) -> Sequence[JsonValue]:
     if not isinstance(value, list):
         raise BadAlert(field, value, "this is not a list", "send a JSON array")
-    if len(value) > MAX_LABELS:
-        raise BadAlert(field, value, f"there are {len(value)} entries", f"send at most {MAX_LABELS}")
-    return value
+    return value[:MAX_LABELS]
 
 
 def _text(value: JsonValue, field: str) -> str:
-    text = read_text(value, field, MAX_LABEL_CHARACTERS)
+    text = read_shortened_text(value, field, MAX_LABEL_CHARACTERS)
     if not text:
         raise BadAlert(field, value, "this is empty", "send the value from CloudWatch")
     return text
 
 
 def _optional(value: JsonValue, field: str) -> str:
-    return "" if value is None else read_text(value, field, MAX_LABEL_CHARACTERS)
+    return "" if value is None else read_shortened_text(value, field, MAX_LABEL_CHARACTERS)

@@ -145,7 +145,7 @@ def _read(
     stated = read_status(fields.get("status"), f"{path}status", notes, source)
     if stated is None:
         return None
-    labels = read_optional_labels(fields.get("labels"), f"{path}labels", MAX_LABELS)
+    labels = read_optional_labels(fields.get("labels"), f"{path}labels", MAX_LABELS, notes)
     labels |= read_optional_labels({"alertname": name, "service": named_service}, path, MAX_LABELS)
     only_over = stated == "resolved" and bool(id) and not labels
     nested = extract_stated_labels({**fields, "labels": None})

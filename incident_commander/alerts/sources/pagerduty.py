@@ -22,8 +22,8 @@ from ..parsing.fields import (
     convert_json_to_text,
     read_annotations,
     read_object,
+    read_shortened_text,
     read_start_time,
-    read_text,
     truncate_alert_text,
     truncate_identifying_text,
 )
@@ -298,7 +298,7 @@ def _read_dedup_key(value: JsonValue, action: EventAction) -> str:
     if value in (None, ""):
         remedy = "send the dedup_key of the trigger event"
         raise BadAlert("dedup_key", value, f"'{action}' does not say which alert it means", remedy)
-    return read_text(value, "dedup_key", MAX_DEDUP_KEY_CHARACTERS)
+    return read_shortened_text(value, "dedup_key", MAX_DEDUP_KEY_CHARACTERS)
 
 
 def _read_summary(payload: Mapping[str, JsonValue]) -> str:

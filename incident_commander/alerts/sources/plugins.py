@@ -113,7 +113,7 @@ def _alert(source: str, received_at: datetime, incoming: IncomingAlert, field: s
     if not incoming.name or incoming.severity not in SEVERITIES:
         raise ValueError(f"an alert needs a name and one of the severities {', '.join(SEVERITIES)}")
     named = {"alertname": incoming.name, **({"service": incoming.service} if incoming.service else {})}
-    labels = read_labels({**incoming.labels, **named}, f"{field}.labels", MAX_LABELS)
+    labels = read_labels({**incoming.labels, **named}, f"{field}.labels", MAX_LABELS, notes)
     began = incoming.starts_at.isoformat() if incoming.starts_at else None
     return Alert(
         fingerprint=compute_fingerprint(labels),

@@ -39,7 +39,7 @@ def parse_prometheus(body: JsonValue, received_at: datetime) -> Parsed:
 
 def _read(received_at: datetime, entry: JsonValue, field: str, notes: list[str]) -> Alert:
     fields = read_object(entry, field)
-    labels = read_labels(fields.get("labels"), f"{field}.labels", MAX_LABELS)
+    labels = read_labels(fields.get("labels"), f"{field}.labels", MAX_LABELS, notes)
     note_unknown_severity(labels, field, notes)
     ends_at = read_ends_at(fields.get("endsAt"), f"{field}.endsAt", received_at, notes)
     return Alert(

@@ -186,7 +186,6 @@ def test_the_lambda_wrapping_is_read_with_its_own_spelling() -> None:
         ({"AlarmName": 5}, "Message.AlarmName"),
         ({"AlarmName": "a\x00"}, "Message.AlarmName"),
         ({"AlarmName": "\ud800"}, "Message.AlarmName"),
-        ({"AlarmName": "x" * 5000}, "Message.AlarmName"),
         ({"NewStateValue": "PANIC"}, "Message.NewStateValue"),
         ({"NewStateValue": None}, "Message.NewStateValue"),
         ({"StateChangeTime": "yesterday"}, "Message.StateChangeTime"),

@@ -200,7 +200,6 @@ def test_emoji_and_text_from_right_to_left_are_taken_as_they_are() -> None:
         ({"event_action": None}, "event_action"),
         ({"event_action": "snooze"}, "event_action"),
         ({"event_action": ["trigger"]}, "event_action"),
-        ({"dedup_key": "x" * 300}, "dedup_key"),
         ({"dedup_key": 5}, "dedup_key"),
         ({"dedup_key": "\x00"}, "dedup_key"),
         ({"dedup_key": "\ud800"}, "dedup_key"),
