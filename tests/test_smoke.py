@@ -72,7 +72,9 @@ def test_a_demo_incident_ends_in_a_verified_fix(url):
 def test_a_real_alert_pages_somebody(url, pager):
     labels = {"alertname": "CheckoutIsDown", "service": "till", "severity": "critical"}
     alerts = {"version": "4", "alerts": [{"status": "firing", "labels": labels}]}
-    http_client.post(f"{url}/api/alerts/alertmanager", json=alerts).raise_for_status()
+    endpoint = f"{url}/api/alerts/alertmanager"
+    assert http_client.post(endpoint, json=alerts).status_code == 401
+    http_client.post(endpoint, json=alerts, headers={"Authorization": f"Bearer {TOKEN}"}).raise_for_status()
     pages = wait_until(
         lambda: [page for page in pager.posted("/on-call") if "till" in page["title"]], HUNG_AFTER_SECONDS, "a page"
     )

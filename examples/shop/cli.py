@@ -63,7 +63,7 @@ def up(ports: dict[str, int]) -> None:
     prometheus, promtool = _program("prometheus"), _program("promtool")
     alertmanager = _program("alertmanager", "prometheus-alertmanager")
     _require_free(ports)
-    secret = _write_configuration(ports)
+    secret, alert_secret = _write_configuration(ports)
     urls = {name: f"http://127.0.0.1:{port}" for name, port in ports.items()}
     processes, stopping = Processes(DATA / "logs"), threading.Event()
 
@@ -84,7 +84,9 @@ def up(ports: dict[str, int]) -> None:
         run_monitor("alertmanager", alertmanager, f"--storage.path={DATA}/alertmanager", "--cluster.listen-address=")
         _write_history(promtool, ports)
         run_monitor("prometheus", prometheus, f"--storage.tsdb.path={DATA}/prometheus")
-        tool = deployer.Deployer(lambda release: run_service("checkout", release), FIRST_RELEASE, urls["commander"])
+        tool = deployer.Deployer(
+            lambda release: run_service("checkout", release), FIRST_RELEASE, urls["commander"], alert_secret
+        )
         threading.Thread(target=deployer.server(tool, ports["deployer"], secret).serve_forever, daemon=True).start()
         print(f"The shop is running with checkout {FIRST_RELEASE}.")
         print(f"  Prometheus:    {urls['prometheus']}\n  Alertmanager:  {urls['alertmanager']}\nCtrl-C stops it.")
@@ -129,19 +131,24 @@ def _require_free(ports: dict[str, int]) -> None:
             raise ShopError(f"Port {port} cannot be used ({error}). Choose another with --{name}-port.") from error
 
 
-def _write_configuration(ports: dict[str, int]) -> str:
-    """Copy config/ to .data/config/ and .env with the chosen ports, and return the secret of the runbook."""
+def _write_configuration(ports: dict[str, int]) -> tuple[str, str]:
+    """Copy config/ to .data/config/ and .env with the chosen ports. Return the runbook's and the alerts' secret."""
     os.umask(0o077)
     (DATA / "config").mkdir(parents=True, exist_ok=True)
-    if not (DATA / "secret").exists():
-        (DATA / "secret").write_text(secrets.token_hex(24))
-    secret = (DATA / "secret").read_text()
-    chosen = {str(PORTS[name]): str(port) for name, port in ports.items()} | {"RANDOM-SECRET": secret}
+    secret, alert_secret = _provide_secret(DATA / "secret"), _provide_secret(DATA / "alert-secret")
+    chosen = {str(PORTS[name]): str(port) for name, port in ports.items()}
+    chosen |= {"RANDOM-SECRET": secret, "ALERT-SECRET": alert_secret}
     for file in (HERE / "config").iterdir():
         text = re.sub(rf"\b({'|'.join(chosen)})\b", lambda found: chosen[found[0]], file.read_text())
         (HERE / ".env" if file.name == "settings" else DATA / "config" / file.name).write_text(text)
     (DATA / "ports.json").write_text(json.dumps(ports))
-    return secret
+    return secret, alert_secret
+
+
+def _provide_secret(file: Path) -> str:
+    if not file.exists():
+        file.write_text(secrets.token_hex(24))
+    return file.read_text()
 
 
 def _write_history(promtool: str, ports: dict[str, int]) -> None:

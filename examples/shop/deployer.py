@@ -17,7 +17,7 @@ from web import Handler, Server, post
 SIGNATURE_SECONDS = 300
 """An older signature is refused, so that a recorded request cannot be sent again later."""
 ROUTING_KEY = "0123456789abcdef0123456789abcdef"
-"""Changes are sent in PagerDuty's format, which requires a key. Incident Commander accepts any key by default."""
+"""Changes are sent in PagerDuty's format, which requires a key. Any key will do, because the secret is checked."""
 
 Result = dict[str, str]
 
@@ -25,10 +25,11 @@ Result = dict[str, str]
 class Deployer:
     """Replaces the release of checkout. `run_release` starts a release in place of the running one."""
 
-    def __init__(self, run_release: Callable[[str], None], release: str, commander_url: str) -> None:
+    def __init__(self, run_release: Callable[[str], None], release: str, commander_url: str, alert_secret: str) -> None:
         self._run_release = run_release
         self._releases = [release]
         self._commander_url = commander_url
+        self._credentials = {"Authorization": f"Bearer {alert_secret}"}
         self._results: dict[str, Result] = {}
         self._lock = threading.Lock()
 
@@ -44,7 +45,7 @@ class Deployer:
         change = {"summary": f"checkout {release}", "source": "shop", "custom_details": details}
         event = {"routing_key": ROUTING_KEY, "payload": change}
         try:
-            post(f"{self._commander_url}/v2/change/enqueue", json.dumps(event).encode())
+            post(f"{self._commander_url}/v2/change/enqueue", json.dumps(event).encode(), self._credentials)
         except OSError as error:
             problem = f"could not report it to Incident Commander at {self._commander_url}: {error}"
             return {"status": "failed", "detail": f"Deployed checkout {release}, but {problem}"}

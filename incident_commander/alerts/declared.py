@@ -59,7 +59,10 @@ async def may_join(unit: Unit, alert: Alert, incident: Incident) -> bool:
     """Return whether an alert may be grouped with an incident.
 
     A declaration joins only an incident of its own service, and must give its author no access to other services.
+    Unverified alerts are grouped only with each other.
     """
+    if alert.is_unverified != incident.is_unverified:
+        return False
     if incident.ended_at is not None and not may_reopen(alert, incident):
         return False
     if alert.is_declared and (alert.service or "").lower() not in {name.lower() for name in incident.all_names}:

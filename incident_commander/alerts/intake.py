@@ -94,6 +94,11 @@ class IntakeResult(Value):
         """The alerts that could not be stored."""
         return tuple(outcome for outcome in self.outcomes if outcome.became == "failed")
 
+    @property
+    def refused(self) -> tuple[AlertOutcome, ...]:
+        """The resolutions and heartbeats that were not applied, because their sender is not known."""
+        return tuple(outcome for outcome in self.outcomes if outcome.became == "refused")
+
 
 class Intake:
     """Accepts and stores the alerts of concurrent requests.

@@ -105,6 +105,8 @@ class Alert(Value):
         alarm_arn: The ARN of a CloudWatch alarm, if it agrees with the rest of its message. It is not stored.
         expires_at: When the alert expires if nobody resolves it. Unlike the expiry at `ends_at`, this expiry is
             postponed until somebody has acknowledged the incident.
+        is_unverified: Set if the sender was neither authenticated nor known, and could therefore only start alerts.
+        has_unverified_end: Set if such a sender has reported that this firing alert has ended.
         originals: What routes can match but nobody may read: the value of each placeholder in the alert's masked text,
             and the `SENT_PAYLOAD`. They are stored separately, encrypted.
     """
@@ -133,6 +135,8 @@ class Alert(Value):
     alarm_arn: str = Field(default="", exclude=True)
     expires_at: UtcDatetime | None = Field(default=None, exclude_if=lambda time: time is None)
     recognition: Recognition | None = Field(default=None, exclude_if=lambda known: known is None)
+    is_unverified: bool = Field(default=False, exclude_if=lambda is_set: not is_set)
+    has_unverified_end: bool = Field(default=False, exclude_if=lambda is_set: not is_set)
     originals: dict[str, str] = Field(default_factory=dict, exclude=True, repr=False)
 
     @property

@@ -85,6 +85,10 @@ class Incident(Value):
         origins: Each service with the `original_service` of its alerts. Empty if no service was split or joined.
         risk: Set if this is not an incident, but the record of a fix ahead of time. Such a record has no alerts.
         self_test: Set if the alarm of a self-test has opened this incident. No other alert ever joins it.
+        is_unverified: Whether all of its alerts are unverified. The status page leaves such an incident out.
+        verified_severity: The severity before an unverified alert raised it, or None if none has.
+        may_be_production: Whether the status page counts it as production although no alert names an environment. It is
+            False for the incidents of versions before 0.8, so that an upgrade does not publish them.
     """
 
     id: IncidentId
@@ -116,6 +120,14 @@ class Incident(Value):
     origins: tuple[tuple[ServiceName, ServiceName], ...] = Field(default=(), exclude_if=lambda pairs: not pairs)
     risk: Risk | None = Field(default=None, exclude_if=lambda risk: risk is None)
     self_test: SelfTestMark | None = Field(default=None, exclude_if=lambda mark: mark is None)
+    is_unverified: bool = Field(default=False, exclude_if=lambda is_set: not is_set)
+    verified_severity: Severity | None = Field(default=None, exclude_if=lambda severity: severity is None)
+    may_be_production: bool = Field(default=False, exclude_if=lambda is_set: not is_set)
+
+    @property
+    def public_severity(self) -> Severity:
+        """The severity for the status page, which only verified alerts and people can change."""
+        return self.severity if "severity" in self.pinned else self.verified_severity or self.severity
 
     @property
     def is_only_declared(self) -> bool:

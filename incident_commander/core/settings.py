@@ -72,6 +72,10 @@ class SavedEntry(NamedTuple):
     is_unreadable: bool = False
 
 
+AlertAccess = Literal["secret", "known", "anybody"]
+"""Who may send alerts. The setting `alert_access` explains the values."""
+
+
 class BadSettings(Exception):
     """Raised when a setting has an invalid value. The message identifies the setting and says how to fix it."""
 
@@ -666,7 +670,13 @@ class Settings(BaseSettings):
     alert_secrets: dict[str, SecretStr] = Field(
         default={},
         description="An object with a secret for each alert source, which it sends as a token or uses for an HMAC "
-        "signature. If unset, senders need no secret until an admin requires one in Setup.",
+        "signature. They are valid in addition to the secret that Setup shows.",
+    )
+    alert_access: AlertAccess | None = Field(
+        default=None,
+        description="Who may send alerts. With `secret`, senders need a secret or an admin's token. With `known`, "
+        "anybody may start an alert, but only known senders may end one. With `anybody`, no sender needs a secret. If "
+        "unset, it is `secret` if `IC_ALERT_SECRETS` is set, and is otherwise chosen in Setup.",
     )
     practice_runs: int = Field(
         default=20, ge=1, description="How many demo runs visitors may have running at the same time."

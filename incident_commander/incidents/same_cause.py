@@ -135,8 +135,8 @@ def _fails_by_itself(suspect: Hypothesis) -> bool:
 
 
 async def _stays_apart(unit: Unit, incident: Incident) -> bool:
-    """Return whether an incident is about a test, an unreadable request or a limited role's declaration."""
-    if await is_limited_incident(unit, incident):
+    """Return whether an incident is unverified, or is about a test, an unreadable request or a limited declaration."""
+    if incident.is_unverified or await is_limited_incident(unit, incident):
         return True
     return any(alert.name == UNREADABLE or is_trial(alert) for alert in await unit.alerts.of_incident(incident.id))
 

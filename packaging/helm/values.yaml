@@ -14,8 +14,7 @@ publicUrl: ""
 trustedProxies: []
 
 # A Secret with IC_DATABASE_URL, IC_OPERATOR_TOKEN, IC_SECRET_KEY, IC_ALERT_SECRETS and any other secret settings.
-# Without IC_ALERT_SECRETS, anybody who reaches the Service or the Ingress can send alerts.
-# Without IC_ANONYMOUS=none, here or in settings, they can also read incidents.
+# Without IC_ANONYMOUS=none, here or in settings, anybody who reaches the Service or the Ingress can read incidents.
 existingSecret: incident-commander
 
 # Other settings of docs/reference/settings.md.

@@ -55,6 +55,7 @@ class Server:
             "IC_DATA_DIR": str(self.data),
             "IC_OPERATOR_TOKEN": TOKEN,
             "IC_DEMO_SECONDS": "0",
+            "IC_ALERT_ACCESS": "anybody",
         }
         self._running: ProcessGroup | None = None
 

@@ -50,7 +50,11 @@ class Night:
         self.twilio = stack.enter_context(mock_twilio(folder))
         self.push = stack.enter_context(push_service())
         self.server = Server(folder, "tests.e2e.impatient_server")
-        self.settings = {"IC_PUSH_SERVICES": json.dumps([self.push.url]), **self.twilio.environment}
+        self.settings = {
+            "IC_PUSH_SERVICES": json.dumps([self.push.url]),
+            "IC_ALERT_ACCESS": "",
+            **self.twilio.environment,
+        }
         stack.callback(self.server.stop)
         self.server.start(**self.settings)
         viewer = Viewer(browser, self.server.url)
@@ -190,13 +194,10 @@ def allow_fixes(night: Night) -> None:
 
 
 def follow_advice_for_production(night: Night) -> None:
-    page, senders = night.laptop, night.laptop.locator("#senders")
+    page = night.laptop
     open_step(page, "team")
     page.get_by_text("How to get an HTTPS address").click()
     variables = night.admin.copy(page.locator("#team"), "Copy: Variables for a public address")
-    night.admin.press(page, "require a secret for alerts")
-    night.admin.press(senders, "Require a secret")
-    expect(senders).to_contain_text("Senders need a secret.")
     page.close()
 
     variables = variables.replace("https://incidents.example.com", night.public_url)

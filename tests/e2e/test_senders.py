@@ -1,4 +1,4 @@
-"""An admin requires the alert secret in Setup, whose timers wait for the server's answers."""
+"""An admin chooses who may send alerts in Setup, whose timers wait for the server's answers."""
 
 import re
 
@@ -22,7 +22,7 @@ def installation(browser, tmp_path):
     viewer = Viewer(browser, server.url)
     with receiving() as receiver:
         try:
-            server.start(IC_NOTIFY_URLS=f'["{receiver.url.replace("http", "json")}/pages"]')
+            server.start(IC_ALERT_ACCESS="", IC_NOTIFY_URLS=f'["{receiver.url.replace("http", "json")}/pages"]')
             yield server, viewer, receiver
         finally:
             viewer.close()
@@ -36,11 +36,16 @@ def test_requiring_the_secret_lists_the_senders_and_reports_a_refused_one(instal
     snippet, part = page.get_by_role("region", name="Configuration for alertmanager.yml"), page.locator("#senders")
     expect(snippet).to_contain_text(re.compile(r"credentials: [0-9a-f]{48}"))
     secret = snippet.inner_text().split()[-1]
-    assert server.post("/api/v2/alerts", ALERTS).status_code == 200
+    assert server.post("/api/v2/alerts", ALERTS).status_code == 401
     open_step(page, "senders")
-    expect(part).to_contain_text("Has no valid secret")
+    part.get_by_text("Accept alerts without a secret").click()
+    part.get_by_role("button", name="Let anybody start alerts").click()
+    expect(part).to_contain_text("Only known senders can end one.")
+    assert server.post("/api/v2/alerts", ALERTS).status_code == 200
+    expect(part).to_contain_text("Not known, so it can only start alerts")
     assert axe(page) == []
-    part.get_by_label("Refuse the senders above").check()
+    part.get_by_role("button", name="Mark as known").click()
+    expect(part).to_contain_text("Known, but has no valid secret")
     part.get_by_role("button", name="Require a secret").click()
     expect(part).to_contain_text("Senders need a secret.")
 

@@ -19,7 +19,9 @@ from ..core.store.databases import Home
 
 @asynccontextmanager
 async def commander(home: Home, *, summarises: bool = False, **settings: object) -> AsyncIterator[Commander]:
-    """One that serves from a home."""
+    """One that serves from a home, on a trusted network unless the settings have alert secrets."""
+    if "alert_secrets" not in settings:
+        settings.setdefault("alert_access", "anybody")
     configured = Settings(
         data_dir=home.key.parent, database_url=home.url, workflow_database_url="", notify_urls=[]
     ).model_copy(update=settings)

@@ -23,7 +23,13 @@ def server(external_programs: None) -> Iterator[PostgresServer]:
 
 @pytest.fixture
 async def serving(server: PostgresServer, tmp_path: Path) -> AsyncIterator[Commander]:
-    settings = Settings(data_dir=tmp_path, database_url=server.database(), workflow_database_url="", notify_urls=[])
+    settings = Settings(
+        data_dir=tmp_path,
+        database_url=server.database(),
+        workflow_database_url="",
+        notify_urls=[],
+        alert_access="anybody",
+    )
     async with open_worker(build_commander(settings)) as commander:
         yield commander
 

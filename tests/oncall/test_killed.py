@@ -35,6 +35,7 @@ def test_a_kill_during_each_step_of_an_escalation_skips_nobody(tmp_path):
 
     seen, port = set(), free_port()
     env = {"PATH": os.environ["PATH"], "PYTHONPATH": str(REPOSITORY), "IC_NOTIFY_FILE": "notify.toml"}
+    env["IC_ALERT_ACCESS"] = "anybody"
     worker = ["incident_commander", "worker", "--port", port]
     alert = {"name": "Errors", "service": "checkout", "severity": "critical"}
     with http_server(Receiver) as url:

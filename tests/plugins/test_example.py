@@ -156,6 +156,7 @@ def test_it_works_from_its_wheel_next_to_ours_outside_the_checkout(tmp_path, spo
     folder.mkdir()
     options = json.dumps({"spool": {"folder": str(spool)}})
     env = {"PATH": os.defpath, "HOME": str(tmp_path), "IC_PLUGIN_OPTIONS": options, "IC_PORT": str(port)}
+    env["IC_ALERT_ACCESS"] = "anybody"
 
     def run(*command, cwd=folder) -> str:
         done = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True)

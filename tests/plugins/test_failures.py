@@ -35,6 +35,7 @@ from incident_commander.server.connections import create_telemetry_sources, exec
 from incident_commander.telemetry import plugins as readers
 from incident_commander.telemetry.unconfigured import NoTelemetry
 from incident_commander.web.api import ApiServices, build_api
+from tests.web.api.served import on_trusted_network
 
 from ..alerts.worlds import Worlds
 from ..core.store.databases import opened
@@ -78,7 +79,9 @@ async def api(settings, folder):
 
     async with opened(folder) as database:
         parts = Intake(database, Worlds(), nobody), database, MockedOperations(database), authenticator()
-        services = ApiServices(*parts, plugin_endpoints=endpoints.build_plugin_endpoints(settings))
+        services = ApiServices(
+            *parts, plugin_endpoints=endpoints.build_plugin_endpoints(settings), permission=on_trusted_network(database)
+        )
         async with client_of(build_api(services)) as client:
             yield client, database
 
@@ -117,7 +120,7 @@ async def test_an_endpoint_has_the_limits_the_errors_and_the_reference_of_ours(i
         for body, status, said in (
             ({"alerts": 1}, 200, '"accepted":1'),
             ({}, 422, "the number of alerts is missing"),
-            ({"alerts": 1, "labels": MAX_LABELS + 1}, 422, f"send at most {MAX_LABELS}"),
+            ({"alerts": 1, "labels": MAX_LABELS + 1}, 200, f"{MAX_LABELS - 1} of them were kept"),
             ({"alerts": MAX_ALERTS + 1}, 413, f"send at most {MAX_ALERTS}"),
         ):
             answer = await client.post("/api/alerts/acme/", json=body)

@@ -24,13 +24,10 @@ def block_with(text: str) -> str:
     return block
 
 
-def test_every_recipe_that_exposes_the_server_closes_alert_intake():
+def test_no_recipe_opens_alert_intake():
     exposing = [block for block in BLOCKS if re.search("IC_PUBLIC_URL=|helm install|compose up", block)]
     assert exposing
-    (behind_proxy,) = (block for block in exposing if "IC_ALERT_SECRETS=" not in block)
-    earlier_steps, found, _ = (REPOSITORY / "docs/running/hosting.md").read_text().partition(behind_proxy)
-    assert found
-    assert "1. In Setup, [require a secret for alerts]" in earlier_steps
+    assert not [block for block in exposing if "IC_ALERT_ACCESS" in block]
 
 
 @pytest.fixture(params=["reflex.run", "compose up"])
@@ -46,7 +43,7 @@ def secret(processes, request, tmp_path, monkeypatch):
 
 
 async def test_with_the_settings_of_a_recipe_only_a_sender_with_the_secret_opens_an_incident(tmp_path, secret):
-    async with team_in(tmp_path, database_url="") as team:
+    async with team_in(tmp_path, database_url="", alert_access=None) as team:
         for headers, status in (({}, 401), ({"Authorization": f"Bearer {secret}"}, 200)):
             assert (await team.visitor(**headers).post("/api/alerts/generic", json=ALERT)).status_code == status
 

@@ -9,3 +9,6 @@ receivers:
     webhook_configs:
       - url: http://127.0.0.1:8000/api/alerts/alertmanager
         send_resolved: true
+        http_config:
+          authorization:
+            credentials: ALERT-SECRET

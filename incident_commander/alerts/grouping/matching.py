@@ -231,4 +231,5 @@ def _question(new: GroupingSubject) -> tuple[object, ...]:
     """
     alert, about = new.alert, new.about
     moment = int(alert.starts_at.timestamp() / EXACT_WITHIN.total_seconds())
-    return (new.keys.decisive, alert.name, alert.severity, moment, about.names, about.namespace, *about.scope.items())
+    rule = alert.name, alert.severity, alert.is_unverified
+    return (new.keys.decisive, *rule, moment, about.names, about.namespace, *about.scope.items())

@@ -4,7 +4,7 @@ The alert opens, joins or updates an incident, or is marked as resolved.
 """
 
 import secrets
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from datetime import timedelta
 from typing import Literal
@@ -39,6 +39,7 @@ from .recognition import (
 from .relations import GroupingSubject
 from .start import Onset, compute_incident_start, move_incident_start
 from .titles import build_unique_title
+from .unverified import compute_verified_fields, has_begun_again, limit_repetition
 
 HEARD_BEFORE_END = timedelta(minutes=1)
 """How long before an alert's end time its sender may fall silent without preventing the alert from expiring.
@@ -57,19 +58,21 @@ class AlertOutcome(Value):
         became: `opened` if the alert opened an incident, `grouped` if it joined one, `resent` if it was already firing,
             and `resolved` if it ended. `recorded` means that the alert was only stored, as happens with a late message
             or the resolution of an unknown alert. `failed` means that it could not be stored, which does not affect the
-            other alerts of the request.
+            other alerts of the request. `refused` means that its sender is not known, and may only start alerts.
         reason: A readable explanation of the result.
         reopened: Whether the alert reopened its incident.
     """
 
     fingerprint: Fingerprint
     incident_id: IncidentId | None
-    became: Literal["opened", "grouped", "resent", "resolved", "recorded", "failed"]
+    became: Literal["opened", "grouped", "resent", "resolved", "recorded", "failed", "refused"]
     reason: str
     reopened: bool = False
 
 
 _SAME_ALERT = "The same alert fired again."
+_NOW_VERIFIED = "A known sender has now reported this alert, so it continues in another incident."
+_BEGAN_AGAIN = "A sender that is not known had reported the end of this alert, and it has now started again."
 
 
 class AlertPlacement:
@@ -95,9 +98,9 @@ class AlertPlacement:
 
     async def take(self, new: GroupingSubject) -> AlertOutcome:
         alert = new.alert
-        if self._context.traits.own_monitoring and not alert.is_declared:
+        if self._context.traits.own_monitoring and not (alert.is_declared or alert.is_unverified):
             await self._unit.senders.heard(identify_alert_sender(alert), self._context.now)
-        if test := await _find_self_test(self._unit, alert):
+        if not alert.is_unverified and (test := await _find_self_test(self._unit, alert)):
             return await self._take_self_test_alarm(new, test)
         if (recognition := alert.as_sent.recognition) is not None:
             alert = alert.updated({"fingerprint": await find_stored_fingerprint(self._unit, recognition)})
@@ -109,10 +112,29 @@ class AlertPlacement:
         if late := explain_outdated_alert(known, alert):
             standing = next((stored.incident_id for stored in known if stored.incident_id), None)
             return AlertOutcome(fingerprint=alert.fingerprint, incident_id=standing, became="recorded", reason=late)
+        if alert.is_unverified:
+            return await self._take_unverified(new, known)
         if (kind := classify_control_alert(alert)) and not any(stored.incident_id for stored in known):
             stopped = await take_heartbeat(self._unit, alert, self._context.now) if kind == "heartbeat" else None
             return await self.place(stored) if (stored := stopped) else await self._record_only(alert, known)
         return await (self._fires(new, known) if alert.status == "firing" else self._resolves(alert, known))
+
+    async def _take_unverified(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
+        """Process an alert whose sender may only start alerts. A heartbeat would keep another alert from starting."""
+        alert = new.alert.updated({"said_at": None})  # It would make the messages of known senders look outdated.
+        kind = None if any(stored.incident_id for stored in known) else classify_control_alert(alert)
+        if alert.status == "firing" and kind is None:
+            return await self._fires(replace(new, alert=alert), known)
+        if alert.status == "firing" and kind == "silent":
+            return await self._record_only(alert, known)
+        recognition = alert.as_sent.recognition
+        others = await find_other_resolved_alerts(self._unit, recognition, known) if recognition else []
+        for stored in (*known, *others):
+            if stored.alert.status == "firing" and stored.incident_id is not None:
+                claimed = stored.alert.updated({"has_unverified_end": True})
+                await self._unit.alerts.save(claimed, stored.incident_id, stored.doors)
+        reason = "Only a known sender may end an alert or send a heartbeat."
+        return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="refused", reason=reason)
 
     async def _take_self_test_alarm(self, new: GroupingSubject, test: SelfTest) -> AlertOutcome:
         """Keep the alarm of a self-test in an incident of its own. At any other time, it needs no response."""
@@ -241,12 +263,10 @@ class AlertPlacement:
     async def _fires(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
         alert, before = new.alert, ""
         came_back: tuple[StoredAlert, Incident] | None = None
-        for stored in (*known, *await self._unit.alerts.list_reopened_copies(alert.fingerprint)):
-            if stored.incident_id is None:
-                continue
-            incident = await self._unit.incidents.get(stored.incident_id)
+        async for stored, incident in self._list_continued_copies(alert, known):
             if why := self._ends_silence(stored, incident, alert):
-                return await self._join(new, incident, _SAME_ALERT, stored, after_end=why)
+                repeated = replace(new, alert=limit_repetition(stored.alert, alert))
+                return await self._join(repeated, incident, _SAME_ALERT, stored, after_end=why)
             if await self._goes_on(stored, incident, alert):
                 return await self._again(alert, stored, incident)
             if stored.alert.status == "firing" and self._context.traits.followed_up:
@@ -267,6 +287,33 @@ class AlertPlacement:
         if match is None:
             return await self._open(new, reason)
         return await self._join(new, match.incident, reason, after_end=match.after_end)
+
+    async def _list_continued_copies(
+        self, alert: Alert, known: Sequence[StoredAlert]
+    ) -> AsyncIterator[tuple[StoredAlert, Incident]]:
+        """Yield the stored copies that a firing alert may continue, with their incidents. End any that it replaces."""
+        for stored in (*known, *await self._unit.alerts.list_reopened_copies(alert.fingerprint)):
+            if stored.incident_id is None:
+                continue
+            incident, is_firing = await self._unit.incidents.get(stored.incident_id), stored.alert.status == "firing"
+            if incident.ended_at is not None and has_begun_again(stored, alert):
+                await self.end(stored, _BEGAN_AGAIN)
+            elif alert.is_unverified == incident.is_unverified or (alert.is_unverified and is_firing):
+                yield stored, incident
+            elif is_firing and (verified := await self._verify(incident, alert)):
+                yield stored, verified
+            elif is_firing:
+                await self.end(stored, _NOW_VERIFIED)
+
+    async def _verify(self, incident: Incident, alert: Alert) -> Incident | None:
+        """Mark an open, unverified incident as verified if it says no more than this verified alert, and return it."""
+        is_alone = (await self._unit.alerts.counts((incident.id,)))[incident.id].total == 1
+        is_same = incident.severity == alert.severity and set(incident.services) <= {alert.service}
+        if incident.ended_at is not None or not (is_alone and is_same):
+            return None
+        verified = incident.updated({"is_unverified": False})
+        await self._unit.incidents.update(verified)
+        return verified
 
     async def _goes_on(self, stored: StoredAlert, incident: Incident, alert: Alert) -> bool:
         """Return whether a firing alert still belongs to its incident, rather than being a new occurrence."""
@@ -300,6 +347,7 @@ class AlertPlacement:
         return (
             self._context.traits.followed_up
             and ended_at is not None
+            and alert.is_unverified == incident.is_unverified
             and alert.starts_at <= ended_at + COMES_AND_GOES_WITHIN
             and may_reopen(alert, incident)
         )
@@ -395,6 +443,8 @@ class AlertPlacement:
             namespace=about.namespace,
             environment=about.environment,
             scope=dict(about.scope),
+            is_unverified=alert.is_unverified,
+            may_be_production=run is None and "environment" not in about.scope,
         )
         if test is not None:
             incident = incident.updated({"self_test": test.mark, "title": SELF_TEST_TITLE, "pinned": ("title",)})
@@ -515,7 +565,13 @@ class AlertPlacement:
             "was_snoozed": snoozed_until is not None and snoozed_until > self._context.now,
         }
 
-    async def _again(self, alert: Alert, stored: StoredAlert, incident: Incident) -> AlertOutcome:
+    async def _again(self, delivery: Alert, stored: StoredAlert, incident: Incident) -> AlertOutcome:
+        alert = limit_repetition(stored.alert, delivery)
+        if incident.taken_by and has_begun_again(stored, delivery):
+            # The acknowledgement was for the earlier failure. Without one, the escalation goes on undisturbed.
+            await self.end(stored, _BEGAN_AGAIN)
+            stored = replace(stored, alert=stored.alert.updated({"status": "expired"}))
+            alert = alert.updated({"starts_at": max(alert.starts_at, min(delivery.starts_at, self._context.now))})
         merged = merge_with_stored_alert(stored, keep_stored_service_name(alert, stored.alert))
         await self._unit.alerts.save(merged.alert, incident.id, merged.reports)
         reason = " ".join(merged.changes) or "The alert was sent again without changes."
@@ -524,6 +580,7 @@ class AlertPlacement:
             await self._unit.incidents.update(incident)
         if merged.changes:
             self._events.record("alert.resent", incident.id, merged.alert, merged.reports, reason, source=alert.source)
+        if merged.changes or incident.verified_severity:
             await self._widen(incident, alert)
         return AlertOutcome(fingerprint=alert.fingerprint, incident_id=incident.id, became="resent", reason=reason)
 
@@ -542,6 +599,7 @@ class AlertPlacement:
         changes: list[str] = []
         before, incident = incident, await self._with_start(incident, alert, new is not None, moved)
         update: dict[str, object] = {"sources": tuple(dict.fromkeys((*incident.sources, alert.source)))}
+        update |= compute_verified_fields(incident, alert, joins=new is not None)
         counts = new is not None or "severity" not in incident.pinned
         if counts and SEVERITIES.index(alert.severity) < SEVERITIES.index(incident.severity):
             changes.append(f"The severity rose from {incident.severity} to {alert.severity}.")

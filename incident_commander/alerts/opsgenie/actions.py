@@ -45,11 +45,13 @@ class OwnAlerts:
 
     Attributes:
         key: The SHA-256 hash of the API key.
+        is_unverified: Whether the caller may only start alerts, or make them more severe.
     """
 
     intake: Intake
     database: Database
     key: Digest
+    is_unverified: bool = False
 
     async def find(self, identifier: str, kind: IdentifierType) -> StoredAlert | None:
         """Find an alert by its ID, or an open alert by its alias or tiny ID."""
@@ -72,14 +74,17 @@ class OwnAlerts:
             known = await self._own(unit, fingerprint)
         return next(filter(_is_open, known), known[0] if known else None)
 
-    async def close(self, stored: StoredAlert) -> None:
-        """Resolve an open alert."""
+    async def close(self, stored: StoredAlert) -> bool:
+        """Resolve an open alert, and return whether the caller was allowed to."""
         now = datetime.now(UTC)
-        closed = stored.alert.updated({"status": "resolved", "ends_at": now, "received_at": now})
-        if failed := (await self.intake.accept((closed,))).failed:
+        ended = {"status": "resolved", "ends_at": now, "received_at": now, "is_unverified": self.is_unverified}
+        closed = stored.alert.updated(ended)
+        acceptance = await self.intake.accept((closed,))
+        if failed := acceptance.failed:
             raise BadAlert(
                 "identifier", build_opsgenie_id(closed), failed[0].reason, "report this error with the server's log"
             )
+        return not acceptance.refused
 
     async def acknowledge(self, stored: StoredAlert, user: str) -> bool:
         """Acknowledge the incident of an open alert, and return whether it was acknowledged.
@@ -129,7 +134,8 @@ class OwnAlerts:
             alert = read_alert(fields | changed(fields), self.key, datetime.now(UTC), [], key_team)
             if alert.annotations != annotations:
                 same = {"starts_at": firing.alert.starts_at, "service": firing.alert.service or alert.service}
-                await AlertPlacement(unit, context).place(alert.updated(same))
+                changed_alert = alert.updated({**same, "is_unverified": self.is_unverified})
+                await AlertPlacement(unit, context).place(changed_alert)
 
     async def _own(self, unit: Unit, fingerprint: Fingerprint) -> Sequence[StoredAlert]:
         return [

@@ -15,7 +15,11 @@ from ..options import Json, Previous, Runs, print_figures
 from ..process_group import ProcessGroup
 
 Server = Annotated[
-    str | None, typer.Option(help="The URL of a running server. By default, a temporary one is started.")
+    str | None,
+    typer.Option(
+        help="The URL of a running server with its alert secret, as in http://bench:SECRET@host:8000. By default, a "
+        "temporary one is started."
+    ),
 ]
 PostgreSql = Annotated[
     bool, typer.Option("--postgresql", help="Start the servers with a temporary PostgreSQL instead of SQLite.")

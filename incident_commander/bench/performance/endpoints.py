@@ -18,6 +18,7 @@ from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.x509.oid import NameOID
 
 from incident_commander.core.base import JsonObject
+from incident_commander.web.api.guards.gate import create_in_process_transport
 
 from ..demo_runs import open_demo_services
 from ..figures import BenchmarkFigure, build_figure
@@ -62,7 +63,7 @@ async def measure_endpoints(url: str, alerts: int) -> tuple[BenchmarkFigure, ...
         figures = [await _time(client, endpoint, alerts, "over HTTP") for endpoint in ENDPOINTS]
     signer = _Signer()
     async with open_demo_services(sns=signer) as commander:
-        transport = httpx.ASGITransport(commander.api)
+        transport = create_in_process_transport(commander.api)
         async with httpx.AsyncClient(transport=transport, base_url="http://in-process") as client:
             endpoint = EndpointExample("/api/alerts/sns", signer.envelope)
             figures.append(await _time(client, endpoint, alerts, "in this process, signed with a key of its own"))

@@ -1,13 +1,14 @@
 """Generates HTTP load with little overhead, by sending and timing prepared requests over persistent connections."""
 
 import asyncio
+import base64
 import math
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from itertools import takewhile
-from urllib.parse import urlsplit
+from urllib.parse import unquote_to_bytes, urlsplit
 
 OVERLOADED = 503
 
@@ -78,7 +79,10 @@ async def _post(urls: Sequence[str], due: Iterator[tuple[float, bytes]], connect
 
 async def _post_over_connection(url: str, due: Iterator[tuple[float, bytes]], load: LoadResult) -> None:
     parts = urlsplit(url)
-    head = f"POST {parts.path} HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\n".encode()
+    credentials, _, host = parts.netloc.rpartition("@")
+    head = f"POST {parts.path} HTTP/1.1\r\nHost: {host}\r\nContent-Type: application/json\r\n".encode()
+    if credentials:
+        head += b"Authorization: Basic %s\r\n" % base64.b64encode(unquote_to_bytes(credentials))
     reader, writer = await asyncio.open_connection(parts.hostname or "127.0.0.1", parts.port or 80)
     with closing(writer):
         for at, body in due:

@@ -4,9 +4,11 @@ import hmac
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
+from cachetools import LRUCache
+
 from ..base import Digest
 from ..privacy.log_access import LogAccess
-from .attempts import Attempts
+from .attempts import MAX_TRACKED_CLIENTS, Attempts, TooManyAttempts
 from .rights import RIGHTS, Rights
 from .token import MAX_TOKEN_LENGTH, KeptToken, TokenSource, hash_token
 
@@ -68,6 +70,8 @@ class Authenticator:
     def __init__(self, token: TokenSource, attempts: Attempts) -> None:
         self._token = token
         self._attempts = attempts
+        self._sender_attempts = Attempts()
+        self._wrong_sender_tokens: LRUCache[Digest, None] = LRUCache(MAX_TRACKED_CLIENTS)
 
     def authenticate(self, token: str, name: str, client: str) -> Operator:
         """Check the token and the name, and return the authenticated operator.
@@ -94,6 +98,30 @@ class Authenticator:
             raise Unauthenticated("token", "this is not the operator token", remedy)
         self._attempts.succeeded(client)
         return Operator(_name(name), shown, signed_in_at=datetime.now(UTC))
+
+    def is_sent_by_operator(self, token: str, client: str) -> bool:
+        """Return whether a sender of alerts has presented the operator token.
+
+        Senders repeat an outdated secret for days, and must lock out neither people nor each other. They therefore have
+        a limit of their own, in which each wrong token counts once.
+
+        Raises:
+            TokenUnusable: The stored hash of the token cannot be read.
+        """
+        held, shown = self._token.digest(), hash_token(token[: MAX_TOKEN_LENGTH + 1])
+        is_right = held is not None and hmac.compare_digest(shown, held)
+        if isinstance(self._token, KeptToken):  # A created token cannot be guessed.
+            return is_right
+        if shown in self._wrong_sender_tokens:
+            return False
+        try:
+            self._sender_attempts.admit(client)
+        except TooManyAttempts:
+            return False
+        if not is_right:
+            self._sender_attempts.failed(client)
+            self._wrong_sender_tokens[shown] = None
+        return is_right
 
     def holds(self, operator: Operator) -> bool:
         """Return whether the token that the operator signed in with is still valid.

@@ -97,6 +97,18 @@ class Identity:
         hides_something = self.nobody.log_access is not None or self.settings.find_file("hosts") is not None
         return await self.or_nobody(request) if is_personal or hides_something else self.nobody
 
+    async def has_admin_token(self, request: HTTPConnection) -> bool:
+        """Return whether a sender's Authorization header has the operator token, or an API token that administers."""
+        token = request.headers.get("authorization", "").partition(" ")[2].strip()
+        if token.startswith(PREFIXES["token"]):
+            person = await self._by_secret(token, "token")
+            return person is not None and person.rights.has("administer")
+        try:
+            return bool(token) and self.operator_token.is_sent_by_operator(token, find_client_address(request))
+        except TokenUnusable as error:  # A sender that needs no token must not be refused because of this.
+            log.warning("the operator token cannot be used: %s", error)
+            return False
+
     async def by_password(self, name: str, password: str, client: str) -> Account:
         """Return the account with this name and password. Raises Unauthenticated or TooManyAttempts."""
         # Counted before the slow hash, or many requests at once would all be tried.

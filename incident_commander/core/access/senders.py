@@ -10,7 +10,7 @@ from starlette.requests import HTTPConnection
 
 from ..alert import Alert
 from ..settings import BadSettings, Settings
-from .alert_secret import AlertSecret
+from .alert_secret import AlertSecret, resolve_alert_access
 from .authenticator import Unauthenticated
 from .token import MIN_TOKEN_LENGTH
 
@@ -59,7 +59,9 @@ class SenderAuthenticator:
 
 def is_sender_authenticated(settings: Settings, alert: Alert, secret: AlertSecret | None = None) -> bool:
     """Return whether an alert's source accepts only authenticated senders, or a person has declared the incident."""
-    if settings.alert_secrets or alert.is_declared or (secret and secret.is_required):
+    if alert.is_unverified:
+        return False
+    if alert.is_declared or resolve_alert_access(settings, secret) == "secret":
         return True
     own_proofs = {"sns": settings.sns_topics, "pagerduty": settings.pagerduty_routing_keys}
     return bool(own_proofs.get(alert.source))

@@ -10,7 +10,7 @@ from sqlalchemy import Connection, inspect, text
 from .dialect import DatabaseUnusable, check_database, open_database_snapshot
 from .url import find_sqlite_file
 
-DATA_VERSION = "0027"
+DATA_VERSION = "0028"
 """The revision of the newest migration. Revisions have four digits, so they sort as text."""
 RELEASE_SERIES = "0.8"
 """The release that raises the data to `DATA_VERSION`."""

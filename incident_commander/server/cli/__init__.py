@@ -25,7 +25,10 @@ _COMMANDS = {
     ),
     "kill-switch": (".operations.kill_switch:kill_switch", "Show the kill switch, or turn it on or off."),
     "people": (".people:app", "Manage accounts, invitations and roles."),
-    "alerts": (".operations.alerts:app", "See how an alert would be read, and check sender files."),
+    "alerts": (
+        ".operations.alerts:app",
+        "Print the alert secret, or see how an alert would be read.",
+    ),
     "notify": (".operations.notify:app", "Send a test page, explain who is paged, or import on-call."),
     "trust": (".operations.trust:app", "Show and set how much autonomy each action has."),
     "hosts": ("incident_commander.platforms.hosts.commands:app", "Print what installs the host probe on Linux hosts."),

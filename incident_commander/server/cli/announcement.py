@@ -35,7 +35,7 @@ def announce_when_ready(settings: Settings) -> None:
         f"  {address}/transparency  how it decides: recorded runs with evidence, votes and certificates\n"
         f"  {address}/manual/       the manual\n"
         f"  {address}/docs          the API reference\n"
-        f"  alerts: point Alertmanager's webhook at {address}/api/alerts/alertmanager\n"
+        f"  alerts: point Alertmanager's webhook at {address}/api/alerts/alertmanager, with the secret from Setup\n"
         "Ctrl-C stops it.\n"
     )
     build_manual(settings)

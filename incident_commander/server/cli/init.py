@@ -286,8 +286,8 @@ def _print_next_steps(settings: Settings, folder: Path, written: Sequence[Starte
         typer.echo("\nTo require a sign-in, add this line to .env and restart the server:\n\nIC_ANONYMOUS=none")
     origin = settings.backend_url.rstrip("/") or settings.resolved_public_url()
     typer.echo(
-        "\nTo send alerts, merge this into alertmanager.yml and reload Alertmanager. Use the secret that Setup "
-        "shows, or one from IC_ALERT_SECRETS:\n"
+        "\nTo send alerts, merge this into alertmanager.yml and reload Alertmanager. Use the secret that "
+        "`incident-commander alerts secret` prints:\n"
     )
     typer.echo(build_alertmanager_snippet(origin, with_secret=True))
 

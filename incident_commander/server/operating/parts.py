@@ -64,7 +64,7 @@ ESSENTIAL = (
         "session_hours",
         *_select_setting_names("oidc_", "proxy_"),
     ),
-    *("alert_secrets", "sns_topics", "pagerduty_routing_keys"),
+    *("alert_access", "alert_secrets", "sns_topics", "pagerduty_routing_keys"),
 )
 """The settings of the database, the key and access. No value can safely replace a wrong one, so it prevents a start."""
 

@@ -6,10 +6,11 @@ from collections.abc import AsyncIterator
 
 from sqlalchemy.exc import SQLAlchemyError
 
-from incident_commander.core.access.alert_secret import ALERT_SECRET
+from incident_commander.core.access.alert_secret import ALERT_SECRET, resolve_alert_access
 from incident_commander.core.access.open_intake import check_alert_authentication
+from incident_commander.core.access.origins import find_network_host
 from incident_commander.core.configuration.secret_key import LEDGER_FILE, build_database
-from incident_commander.core.settings import BadSettings, Settings
+from incident_commander.core.settings import AlertAccess, BadSettings, Settings
 from incident_commander.core.store import (
     Database,
     DatabaseUnusable,
@@ -60,21 +61,22 @@ def apply_saved_model(settings: Settings) -> Settings:
     return settings if settings.is_given("ai") else switch_to_saved_model(read_saved_settings(settings))
 
 
-async def is_alert_secret_required(settings: Settings) -> bool:
-    """Return whether an admin has required the alert secret on the Setup page."""
+async def read_alert_access(settings: Settings) -> AlertAccess:
+    """Return who may send alerts, according to the settings and the stored choice."""
     async with open_existing_database(settings) as database:
         with contextlib.suppress(SQLAlchemyError):  # an older schema, which the next start migrates
             if database is not None:
                 async with database.read() as unit:
-                    return (secret := await unit.values.get(ALERT_SECRET)) is not None and secret.is_required
-    return False
+                    return resolve_alert_access(settings, await unit.values.get(ALERT_SECRET))
+    return resolve_alert_access(settings, None)
 
 
 async def warn_of_open_intake(settings: Settings) -> tuple[str, ...]:
     """Return a warning if other machines can send alerts without a secret, and an empty tuple otherwise."""
-    row = check_alert_authentication(settings)
+    access = resolve_alert_access(settings, None)
     with contextlib.suppress(TimeoutError):
         async with asyncio.timeout(MAX_WARNING_WAIT_SECONDS):
-            if row.state != "degraded" or await is_alert_secret_required(settings):
-                return ()
-    return (f"alert intake is open unless Setup requires a secret: {row.detail}",)
+            if find_network_host(settings):
+                access = await read_alert_access(settings)
+    row = check_alert_authentication(settings, access)
+    return (f"alert intake is open: {row.detail}",) if row.state == "degraded" else ()

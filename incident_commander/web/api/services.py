@@ -64,7 +64,7 @@ class ApiServices:
             read is answered with status 503, so that its sender retries.
         configuration: Backs the routes for the configuration file. If None, these routes are omitted.
         plugin_endpoints: The alert endpoints that plugins provide.
-        known_senders: Has Setup's secret, and reports refused senders. If None, only IC_ALERT_SECRETS applies.
+        known_senders: Has Setup's secret, and reports refused senders. If None, only the settings apply.
     """
 
     intake: Intake

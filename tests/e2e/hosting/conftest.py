@@ -73,7 +73,8 @@ def checkout(tmp_path) -> Path:
 def send_alert(api: str) -> str:
     """Open an incident, and return its name."""
     name = f"Hosted{uuid4()}"
-    http_client.post(f"{api}/api/alerts/alertmanager", json=alert_body(name, "hosted"), verify=False).raise_for_status()
+    body, headers = alert_body(name, "hosted"), {"Authorization": f"Bearer {TOKEN}"}
+    http_client.post(f"{api}/api/alerts/alertmanager", json=body, headers=headers, verify=False).raise_for_status()
     return name
 
 

@@ -211,7 +211,9 @@ def two_worlds(past):
 async def test_a_server_summarises_prometheus_and_loads_any_metric_within_the_match(tmp_path, monkeypatch):
     monkeypatch.setattr(discovery, "MAX_SERIES_PER_SERVICE", 35)
     with remembering(tmp_path, two_worlds) as (_, url):
-        settings = Settings(data_dir=tmp_path / "data", prometheus_url=url, prometheus_match='world="ours"')
+        settings = Settings(
+            data_dir=tmp_path / "data", prometheus_url=url, prometheus_match='world="ours"', alert_access="anybody"
+        )
         async with open_worker(build_commander(settings, summarises=True)) as serving:
             (incident,) = await post(serving, {"alertname": "Big", "service": "cart", "severity": "critical"})
             summary = await first(serving, lambda: summary_of(serving, incident))

@@ -19,6 +19,7 @@ def test_a_report_a_key_press_and_a_reply_work_behind_a_proxy_and_across_a_kill(
     address, worker = f"http://127.0.0.1:{port}", ["incident_commander", "worker", "--port", port]
     (tmp_path / "notify.toml").write_text(PEOPLE + ROUTES)
     env = {"PATH": os.environ["PATH"], "PYTHONPATH": str(REPOSITORY), "IC_NOTIFY_FILE": "notify.toml"}
+    env["IC_ALERT_ACCESS"] = "anybody"
 
     def page(number, *, is_call=False):
         def find():

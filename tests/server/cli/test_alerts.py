@@ -108,7 +108,7 @@ def test_examples_are_checked_by_the_command_and_by_doctor(tmp_path: Path, monke
     monkeypatch.setenv("IC_ALERT_SENDERS", "probes.toml")
 
     def results() -> list[str]:
-        return [row.result for row in check_alert_intake(read_settings()) if row.name == "sender files"]
+        return [row.result for row in check_alert_intake(read_settings(), "anybody") if row.name == "sender files"]
 
     assert (tried("probes.toml").stdout, results()) == ("probes.toml: 2 examples of Probes passed.\n", ["valid"])
     (tmp_path / "probes.toml").write_text(PROBES.replace('"probe.app"', '"probe.ap"'))

@@ -101,7 +101,7 @@ def test_the_login_to_a_mail_server_is_tested_without_a_mail(server, password: s
 def test_the_running_server_is_asked_whether_it_needs_a_secret(server: JsonServer, status: int, result: str) -> None:
     server.answer = lambda request: Reply('{"live":true}') if request.path == "/health/live" else Reply(status=status)
     settings = Settings(port=int(server.url.rpartition(":")[2]), alert_secrets={"default": "s" * 20})
-    assert check_alert_intake(settings)[0].result == result
+    assert check_alert_intake(settings, "secret")[0].result == result
 
 
 def tried(server: JsonServer, answers: dict[str, Reply], **settings: str) -> str:
@@ -185,7 +185,7 @@ def test_the_identity_provider_is_asked_for_its_configuration(server: JsonServer
 
 def test_the_routing_keys_are_not_reported_as_an_opening_while_a_secret_is_required(server: JsonServer) -> None:
     settings = Settings(port=int(server.url.rpartition(":")[2]))
-    _, row = check_alert_intake(settings, is_required_in_setup=True)
+    _, row = check_alert_intake(settings, "secret")
     assert row.detail.endswith("/v2/enqueue needs a secret whenever the other alert endpoints do")
 
 

@@ -106,6 +106,8 @@ def test_doctor_and_a_starting_worker_say_when_strangers_can_send_alerts(
     settings: dict[str, str],
     state: str,
 ) -> None:
+    if "IC_ALERT_SECRETS" not in settings:
+        settings = settings | {"IC_ALERT_ACCESS": "anybody"}
     rows = json.loads(command("doctor", "--json", **settings)[1])["checks"]
     assert [row["state"] for row in rows if row["name"] == "alert intake"] == [state]
     monkeypatch.setattr("incident_commander.server.cli.worker.configure_logs", lambda _: None)

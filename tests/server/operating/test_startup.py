@@ -56,6 +56,7 @@ alert = { title = "probe.label", severity = "'critical'" }
 def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("IC_DATA_DIR", str(tmp_path / "data"))
+    monkeypatch.setenv("IC_ALERT_ACCESS", "anybody")
     monkeypatch.setattr(startup, "RETRY_SECONDS", 0.01)
     monkeypatch.setattr("incident_commander.server.cli.worker.configure_logs", lambda _: None)
 

@@ -18,6 +18,7 @@ from incident_commander.telemetry.unconfigured import build_live_environment
 from incident_commander.web.api import ApiServices, build_api
 from tests.alerts.sources.sns_sender import SnsSender
 from tests.core.store.databases import opened
+from tests.web.api.served import on_trusted_network
 
 from .acting import authenticator
 from .operations import MockedOperations
@@ -63,7 +64,16 @@ async def aws_doors(folder: Path, *topics: str) -> AsyncIterator[AwsDoors]:
 
         intake = Intake(database, _Live(live), note)
         trust = SnsTrust(sender, topics)
-        app = build_api(ApiServices(intake, database, MockedOperations(database), authenticator(), sns=trust))
+        app = build_api(
+            ApiServices(
+                intake,
+                database,
+                MockedOperations(database),
+                authenticator(),
+                sns=trust,
+                permission=on_trusted_network(database),
+            )
+        )
         async with httpx.AsyncClient(transport=httpx.ASGITransport(app), base_url="http://test") as client:
             yield AwsDoors(client, database, sender, live, called)
 

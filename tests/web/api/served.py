@@ -9,8 +9,11 @@ from fastapi import FastAPI
 
 from incident_commander.alerts import Intake
 from incident_commander.core.access import Authenticator
+from incident_commander.core.access.identity import Identity
 from incident_commander.core.base import IncidentId, JsonObject
+from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database
+from incident_commander.incidents.people.permission import Permission
 from incident_commander.web.api import ApiServices, SlackApp, build_api
 from tests.alerts.worlds import Worlds
 
@@ -29,6 +32,11 @@ class Served:
     folder: Path
 
 
+def on_trusted_network(database: Database, access: Authenticator | None = None) -> Permission:
+    """Return the permissions of an installation in which alerts need no secret."""
+    return Permission(Identity(Settings.model_construct(alert_access="anybody"), database, access or authenticator()))
+
+
 def api_over(
     database: Database,
     operations: MockedOperations,
@@ -38,13 +46,15 @@ def api_over(
     async def opened_incident(_: IncidentId) -> None:
         return None
 
+    access = access or authenticator()
     return build_api(
         ApiServices(
             Intake(database, Worlds(), opened_incident),
             database,
             operations,
-            access or authenticator(),
+            access,
             slack=slack,
+            permission=on_trusted_network(database, access),
         )
     )
 

@@ -127,12 +127,13 @@ async def test_a_body_is_measured_while_it_streams(served: Served) -> None:
     assert sent < 5 * MAX_BODY_BYTES
 
 
-async def test_a_hundred_thousand_labels_are_refused_by_name(served: Served) -> None:
+async def test_a_hundred_thousand_labels_are_truncated(served: Served) -> None:
     labels: JsonObject = {f"label_{index}": "x" for index in range(100_000)}
-    error = assert_refused(
-        await served.client.post("/api/alerts/alertmanager", json=webhook(labels)), 422, "alerts[0].labels"
+    answer = (await served.client.post("/api/alerts/alertmanager", json=webhook(labels))).json()
+    assert (answer["accepted"], answer["notes"]) == (
+        1,
+        ["alerts[0].labels has 100000 entries, and 199 of them were kept"],
     )
-    assert "100000" in error["problem"]
 
 
 async def test_markup_and_control_characters_come_back_as_they_went_in(served: Served) -> None:

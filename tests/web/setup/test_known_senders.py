@@ -1,26 +1,33 @@
-"""Setup's secret refuses nobody until it is required, and only the refusal of a known sender is reported."""
+"""A new installation needs a secret or an admin's token, and only the refusal of a known sender is reported."""
 
+import asyncio
 import contextlib
 import hmac
 import json
+from collections import defaultdict
 from datetime import UTC, datetime, timedelta
 from unittest.mock import AsyncMock, Mock
 
 import pytest
+from typer.testing import CliRunner
 
 from incident_commander.alerts import MAX_BODY_BYTES
+from incident_commander.core.access.attempts import CLIENT_BURST
+from incident_commander.core.access.rules import load_access_rules
 from incident_commander.core.access.senders import DOCTOR_AGENT
-from incident_commander.core.entries import NotSaved
-from incident_commander.server.operating.saved_settings import is_alert_secret_required, warn_of_open_intake
+from incident_commander.server.cli import build_command_line
+from incident_commander.server.operating.saved_settings import read_alert_access, warn_of_open_intake
 from incident_commander.web.api.alerts.body import MAX_OWN_BYTES
 from incident_commander.web.setup import known_senders
 from incident_commander.web.views.setup.checklist import build_setup_view
 from incident_commander.web.views.setup.senders import build_senders_view
 from tests.core.access.team import team_in
+from tests.web.api.acting import TOKEN
 from tests.web.api.served import CHECKOUT, webhook
 
 PATH, ALERT, SECRET = "/api/alerts/alertmanager", webhook(CHECKOUT), "s" * 24
 EVENT = {"routing_key": "k" * 32, "event_action": "resolve", "dedup_key": "one"}
+OPEN = {"alert_access": "anybody"}
 CLOSED = {"alert_secrets": {"default": SECRET}}
 
 
@@ -49,13 +56,53 @@ async def start(tmp_path):
     async with contextlib.AsyncExitStack() as stack:
 
         async def start_worker(**settings):
-            return Worker(await stack.enter_async_context(team_in(tmp_path, **settings)), clock)
+            return Worker(
+                await stack.enter_async_context(team_in(tmp_path, **{"alert_access": None} | settings)), clock
+            )
 
         yield start_worker
 
 
-async def test_the_secret_refuses_nobody_until_it_is_required_and_then_on_every_worker(start):
-    first, second = await start(), await start()
+async def test_a_new_installation_refuses_every_route_of_a_sender_without_credentials(start):
+    worker = await start()
+    routes = [name.split() for name, rule in load_access_rules().items() if rule.needs == "sender"]
+    assert len(routes) > 15
+    for method, route in routes:
+        path = route.format_map(defaultdict(lambda: "x", source="generic", action="close", switch="enable"))
+        path = path.replace("close", "priority") if method == "PUT" else path
+        answer = await worker.team.visitor("127.0.0.1").request(method, path, json={})
+        assert answer.status_code == 401, (method, path)
+        assert "incident-commander alerts secret" in answer.json()["error"]["remedy"]
+
+
+async def test_a_new_installation_accepts_an_admins_token_and_the_secret_that_the_command_prints(start, tmp_path):
+    worker = await start()
+    accounts = worker.team.commander.permission.identity.accounts
+    await worker.team.member("admin", "Grace")
+    tokens = [await accounts.create_token("Grace", "Alerts", [scope], 1) for scope in ("administer", "read")]
+    assert [await worker.send(token) for token in (TOKEN, *tokens)] == [200, 200, 401]
+    command = CliRunner().invoke, build_command_line(["alerts"]), ["alerts", "secret"]
+    printed = await asyncio.to_thread(*command, env={"IC_DATA_DIR": str(tmp_path)})
+    assert await worker.send(printed.stdout.strip()) == 200
+    assert printed.stdout.strip() == await worker.setup.provide_alert_secret("Ada")
+
+
+async def test_an_outdated_secret_locks_nobody_out_but_the_operator_token_cannot_be_guessed(start):
+    worker = await start()
+    assert {await worker.send("outdated", "127.0.0.1") for _ in range(3 * CLIENT_BURST)} == {401}
+    assert await worker.send(TOKEN, "127.0.0.1") == 200
+    statuses = []
+    for guess in range(3 * CLIENT_BURST):
+        await worker.send(f"guess {guess}", "127.0.0.1")
+        statuses.append(await worker.send(TOKEN, "127.0.0.1"))
+    assert 401 in statuses
+    assert (await worker.team.operator.get("/api/people")).status_code == 200
+
+
+async def test_a_trusted_network_needs_no_secret_until_it_is_required_and_then_on_every_worker(start):
+    first = await start()
+    await first.senders.secret.set_access("Ada", "anybody")
+    second = await start()
     secret = await first.setup.provide_alert_secret("Ada")
     assert await second.setup.provide_alert_secret("Ben") == secret
     large = {"body": ALERT | {"padding": "x" * MAX_OWN_BYTES}, "X-Signature-256": "another tool's"}
@@ -66,16 +113,15 @@ async def test_the_secret_refuses_nobody_until_it_is_required_and_then_on_every_
     listed = {row.name: row.lacks_secret for row in build_senders_view(first.setup).rows}
     assert listed == {"Alertmanager at 10.0.0.7": True, "Alertmanager at 10.0.0.8": False}
 
-    await first.senders.secret.set_required("Ada", True)
+    await first.senders.secret.set_access("Ada", "secret")
     await second.senders.sync()
     for worker in (first, second, await start()):
         assert [await worker.send(), await worker.send(secret)] == [401, 200]
-    assert await is_alert_secret_required(first.setup.settings)
+    assert await read_alert_access(first.setup.settings) == "secret"
     assert await warn_of_open_intake(first.setup.settings.model_copy(update={"public_url": "https://ic.test"})) == ()
-    with pytest.raises(NotSaved, match="Stop requiring"):
-        await first.senders.secret.revoke("Ada")
-    await first.senders.secret.set_required("Ada", False)
-    assert await first.send() == 200
+    await first.senders.secret.revoke("Ada")
+    renewed = await first.setup.provide_alert_secret("Ada")
+    assert [await first.send(sent) for sent in ("", secret, renewed)] == [401, 401, 200]
 
 
 async def test_the_variable_requires_secrets_and_an_earlier_one_works_until_it_is_revoked(start, tmp_path):
@@ -99,7 +145,7 @@ async def test_the_variable_requires_secrets_and_an_earlier_one_works_until_it_i
     ],
 )
 async def test_a_sender_that_a_restart_shuts_out_is_reported(start, path, body, settings):
-    before = await start()
+    before = await start(**OPEN)
     assert await before.send(path=path, body=body) < 300
     await before.senders.close()
     after = await start(**settings)
@@ -151,7 +197,7 @@ async def test_strangers_page_nobody_and_are_not_stored(start):
 
 async def test_an_open_server_remembers_a_limited_number_of_senders(start, monkeypatch):
     monkeypatch.setattr(known_senders, "MAX_SENDERS", 2)
-    worker = await start()
+    worker = await start(**OPEN)
     await worker.send(await worker.setup.provide_alert_secret("Ada"))
     for number in range(5):
         await worker.send(address=f"192.0.2.{number}")

@@ -93,7 +93,7 @@ async def test_a_change_in_setup_shows_its_result_in_its_step_and_a_refusal_clea
     CALLER.set(Operator("Ada", "", Rights.of(["admin"], {})))
     state, handlers = await entered(SetupState, "/ops/setup"), SetupState.event_handlers
     await handlers["look"].fn(state)
-    await handlers["change_senders"].fn(Session(state), {"do": "allow"})
+    await handlers["change_senders"].fn(Session(state), {"do": "anybody"})
     assert (state.told_by, state.problem, state.saves, state.ready) == ("save senders", "", 1, True)
     assert (state.outcome.step, state.outcome.summary) == ("senders", "The change is saved.")
     await handlers["test"].fn(Session(state), {"step": "nothing"})

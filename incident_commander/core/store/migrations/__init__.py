@@ -88,7 +88,7 @@ def run_migrations(environment: EnvironmentContext, url: str) -> None:
             with connection.begin():
                 version = read_data_version(connection)
                 refuse_newer_version(version)
-                _configure(environment, connection)
+                _configure(environment, connection, version)
                 environment.run_migrations()
                 if version is None and read_data_version(connection) == DATA_VERSION:
                     mark_new_installation(connection)
@@ -105,8 +105,9 @@ def _environment(revision: str, *, down: bool) -> EnvironmentContext:
     return EnvironmentContext(config, script, fn=lambda current, _: steps(revision, current), destination_rev=revision)
 
 
-def _configure(environment: EnvironmentContext, connection: Connection) -> None:
+def _configure(environment: EnvironmentContext, connection: Connection, stored_version: str | None = None) -> None:
     environment.configure(
+        stored_version=stored_version,  # for a migration that depends on the release which wrote the data
         connection=connection,
         target_metadata=METADATA,
         transactional_ddl=True,

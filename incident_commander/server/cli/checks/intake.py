@@ -11,15 +11,15 @@ from incident_commander.alerts.webhooks.sender_file import SenderFileError, load
 from incident_commander.core.access.open_intake import check_alert_authentication
 from incident_commander.core.access.senders import DOCTOR_AGENT
 from incident_commander.core.health import HealthRow
-from incident_commander.core.settings import Settings
+from incident_commander.core.settings import AlertAccess, Settings
 from incident_commander.core.texts.wording import format_count
 
 from .machine import find_running_server
 
 
-def check_alert_intake(settings: Settings, *, is_required_in_setup: bool = False) -> tuple[HealthRow, ...]:
+def check_alert_intake(settings: Settings, access: AlertAccess) -> tuple[HealthRow, ...]:
     """Return the rows for the senders' secrets, PagerDuty's routing keys and the installation's sender files."""
-    row = check_alert_authentication(settings, is_required_in_setup=is_required_in_setup)
+    row = check_alert_authentication(settings, access)
     if row.state == "ok" and (server := find_running_server(settings)):
         row = _check_secret_required(row, server)
     return (row, _pagerduty(settings.pagerduty_routing_keys), *_sender_files(settings))
@@ -56,7 +56,7 @@ def _check_secret_required(row: HealthRow, server: httpx.URL) -> HealthRow:
     if answer.status_code == httpx.codes.UNAUTHORIZED:
         return HealthRow(name=row.name, state="ok", detail=f"{row.detail}; the server refused a request without one")
     if answer.is_success or answer.status_code == httpx.codes.UNPROCESSABLE_ENTITY:
-        detail = "the running server accepts alerts without a secret; restart it so that IC_ALERT_SECRETS applies"
+        detail = "the running server accepts alerts without a secret; restart it so that the settings apply"
         return HealthRow(name=row.name, state="degraded", detail=detail)
     return HealthRow.untested(row.name, f"{row.detail}; the running server answered {answer.status_code}")
 

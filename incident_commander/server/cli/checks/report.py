@@ -11,7 +11,7 @@ from incident_commander.core.settings import Settings
 from incident_commander.platforms.platform import Platform
 from incident_commander.server.operating.parts import PARTS
 from incident_commander.server.operating.preflight import CHECKS
-from incident_commander.server.operating.saved_settings import is_alert_secret_required, read_saved_settings
+from incident_commander.server.operating.saved_settings import read_alert_access, read_saved_settings
 from incident_commander.web.setup.checks import check_policy_file
 from incident_commander.web.setup.saved import list_unreadable_values, switch_to_saved_model
 
@@ -42,7 +42,7 @@ def run_doctor_checks(settings: Settings, *, deliver: bool = False) -> tuple[Hea
         check_cost_file(settings),
         *_check_platforms(settings, listed_first=True),
         check_visitor_access(settings),
-        *check_alert_intake(settings, is_required_in_setup=asyncio.run(is_alert_secret_required(settings))),
+        *check_alert_intake(settings, asyncio.run(read_alert_access(settings))),
         *check_notifications(settings, "deliver" if deliver else "connect"),
         *check_integrations(settings, deliver=deliver),
         *check_sources_and_queues(settings),

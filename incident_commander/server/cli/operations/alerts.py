@@ -1,7 +1,4 @@
-"""`incident-commander alerts try`: shows how an alert request would be parsed.
-
-The command needs no server and stores nothing.
-"""
+"""`incident-commander alerts`: prints the alert secret, and shows how an alert request would be parsed."""
 
 import json
 import sys
@@ -14,13 +11,36 @@ import typer
 from incident_commander.alerts import MAX_BODY_BYTES
 from incident_commander.alerts.webhooks.examples import check_sender_examples
 from incident_commander.alerts.webhooks.sender_file import Sender, load_senders
+from incident_commander.core.access.alert_secret import AlertSecret
 from incident_commander.core.configuration.installed import read_installed_settings
+from incident_commander.core.store import Database
 from incident_commander.core.texts.wording import format_count, format_duration
 from incident_commander.web.api.alerts.preview import READERS, Preview, preview_alerts
 
-from ..options import AsJson
+from ..installed import resolve_person_name, run_on_database
+from ..options import AsJson, By
 
 app = typer.Typer(no_args_is_help=True)
+
+
+@app.command("secret")
+def print_secret(by: By = "") -> None:
+    """Print a secret with which your monitoring tools can send alerts.
+
+    This is the first secret in IC_ALERT_SECRETS, or else the one that Setup shows, which is created if necessary.
+    """
+
+    async def provide(database: Database) -> str:
+        secret = AlertSecret(database)
+        await secret.load()
+        if not secret.value:
+            await secret.create(resolve_person_name(by))
+        return secret.value
+
+    if configured := next(iter(read_installed_settings().alert_secrets.values()), None):
+        typer.echo(configured.get_secret_value())
+    else:
+        typer.echo(run_on_database("the alert secret cannot be read", provide))
 
 
 @app.command("try")

@@ -22,10 +22,10 @@ from incident_commander.core.access.senders import UnknownSender
 from incident_commander.core.base import JsonObject
 from incident_commander.core.change import ReportedChange
 
-from ..guards.gate import HAS_SECRET
+from ..guards.sender_check import HAS_SECRET, require_verified_sender
 from ..problems import Problem, Refused, convert_bad_alert
 from ..services import ApiServices
-from .requests import build_alert_body_schema, read_alerts, report_unstored_alerts
+from .requests import accept_alerts, build_alert_body_schema, read_alerts
 
 
 class EventTaken(BaseModel):
@@ -180,9 +180,10 @@ def build_pagerduty_router(services: ApiServices) -> APIRouter:
         except (BadAlert, Refused) as error:
             return _refusal(error)
         if event.alert is None:
+            require_verified_sender(request, "acknowledge an alert")
             await services.intake.acknowledge(event.fingerprint, "pagerduty")
         else:
-            report_unstored_alerts(request, services, (await services.intake.accept((event.alert,))).failed)
+            await accept_alerts(request, services, (event.alert,))
         return JSONResponse(EventTaken(dedup_key=event.dedup_key, notes=event.notes).model_dump(), status_code=202)
 
     @router.post(
@@ -202,6 +203,7 @@ def build_pagerduty_router(services: ApiServices) -> APIRouter:
             return _refusal(error)
         if isinstance(change, Ignored):
             return JSONResponse(ChangeIgnored(message=change.reason).model_dump(), status_code=202)
+        require_verified_sender(request, "report a change")
         await services.intake.record_changes((change,))
         return JSONResponse(ChangeTaken().model_dump(), status_code=202)
 

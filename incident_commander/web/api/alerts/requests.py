@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 from fastapi import Request, Response
 from pydantic import BaseModel, JsonValue
@@ -9,10 +10,12 @@ from starlette.requests import ClientDisconnect
 
 from incident_commander.alerts import AlertOutcome, BadAlert, Parsed, TooManyAlerts, format_rejected_value
 from incident_commander.alerts.grafana_oncall.resolved_groups import expire_rest_of_group
+from incident_commander.alerts.intake import IntakeResult
 from incident_commander.alerts.truncated import record_truncated
+from incident_commander.core.alert import Alert
 
-from ..guards.gate import UNPROVEN
-from ..guards.sender_watch import PROOF_FAILED
+from ..guards.sender_check import SEND_SECRET, UNPROVEN, build_unverified_refusal, is_unverified_sender
+from ..guards.sender_watch import PARTLY_REFUSED, PROOF_FAILED
 from ..problems import BodyTooLarge, Fault, Problem, Refused, convert_bad_alert
 from ..services import ApiServices
 from .body import read_parsed
@@ -20,6 +23,8 @@ from .json_size import TooManyValues
 
 MAX_NOTES = 100
 """The maximum number of notes in one response."""
+_END_AN_ALERT = "end an alert or send a heartbeat"
+_NOT_KNOWN = f"this sender is not known, so it may only start alerts; {SEND_SECRET}"
 _READ_AFTER_ROUTING_KEY = ("event_action", "dedup_key", "payload")
 
 _log = logging.getLogger(__name__)
@@ -142,8 +147,10 @@ async def take_in(request: Request, services: ApiServices, parsed: Parsed) -> Al
         report_refusal(request, services, rejected[0])
     if rejected and not parsed.alerts and not parsed.changes:
         return AlertsRefused(error=rejected[0], rejected=rejected)
-    acceptance = await services.intake.accept(parsed.alerts)
-    report_unstored_alerts(request, services, acceptance.failed)
+    if is_unverified_sender(request):
+        parsed = _remove_changes(request, parsed)
+    acceptance = await accept_alerts(request, services, parsed.alerts)
+    rejected += tuple(_not_known(outcome) for outcome in acceptance.refused)
     rejected += tuple(_not_stored(outcome) for outcome in acceptance.failed)
     if parsed.alerts and len(acceptance.failed) == len(parsed.alerts) and not parsed.changes:
         return AlertsRefused(error=rejected[0], rejected=rejected)
@@ -156,12 +163,43 @@ async def take_in(request: Request, services: ApiServices, parsed: Parsed) -> Al
         incidents = {outcome.incident_id for outcome in acceptance.outcomes if outcome.incident_id is not None}
         notes += (await record_truncated(services.database, incidents, parsed.truncated),)
     return AlertsAnswer(
-        accepted=len(parsed.alerts) - len(acceptance.failed),
+        accepted=len(parsed.alerts) - len(acceptance.failed) - len(acceptance.refused),
         outcomes=acceptance.outcomes,
         changes=sum(await services.intake.record_changes(parsed.changes)) if parsed.changes else 0,
         notes=notes,
         rejected=rejected,
     )
+
+
+async def accept_alerts(request: Request, services: ApiServices, alerts: Sequence[Alert]) -> IntakeResult:
+    """Store a request's alerts, as far as its sender may send them. People are notified of any that fail.
+
+    Raises:
+        UnknownSender: The sender may only start alerts, and none of these does.
+    """
+    if is_unverified_sender(request):
+        alerts = [alert.updated({"is_unverified": True}) for alert in alerts]
+    acceptance = await services.intake.accept(alerts)
+    report_unstored_alerts(request, services, acceptance.failed)
+    if refused := acceptance.refused:
+        if len(refused) == len(alerts):
+            raise build_unverified_refusal(_END_AN_ALERT)
+        request.scope[PARTLY_REFUSED] = True
+    return acceptance
+
+
+def _remove_changes(request: Request, parsed: Parsed) -> Parsed:
+    """Return only the alerts of a sender that is not known. A forged deployment could lead to a rollback."""
+    if parsed.changes:
+        if not parsed.alerts:
+            raise build_unverified_refusal("report a change")
+        request.scope[PARTLY_REFUSED] = True
+    return replace(parsed, changes=(), resolved_group=None, notes=(_NOT_KNOWN, *parsed.notes))
+
+
+def _not_known(outcome: AlertOutcome) -> Fault:
+    refusal = build_unverified_refusal(_END_AN_ALERT)
+    return Fault(field="alert", value=outcome.fingerprint, problem=str(refusal), remedy=refusal.remedy)
 
 
 def _not_stored(outcome: AlertOutcome) -> Fault:

@@ -12,6 +12,7 @@ from pydantic import JsonValue
 from incident_commander.alerts import BadAlert, Parsed, read_envelope, read_notification
 from incident_commander.alerts.sources.sns import SnsEnvelope
 
+from ..guards.sender_check import SNS_ACCOUNT
 from ..problems import Problem, convert_bad_alert
 from ..services import ApiServices
 from .requests import (
@@ -70,6 +71,7 @@ async def receive_sns_message(
     envelope = await read_alerts(request, services, read_envelope)
     now = datetime.now(UTC)
     await services.sns.verify(envelope, now)
+    request.scope[SNS_ACCOUNT] = envelope.account
     if envelope.type == "Notification":
         try:
             parsed = read(envelope, now)

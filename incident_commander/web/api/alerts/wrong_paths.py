@@ -50,7 +50,7 @@ class NearMisses:
             if f"{path}/".startswith(_NEAR) and (path not in self._endpoints or scope["method"] != "POST"):
                 request = Request(scope, receive)
                 fault = await _refuse(path, self._endpoints, scope, receive, send)
-                if fault and scope["method"] == "POST" and await self._gate.has_sender_secret(request):
+                if fault and scope["method"] == "POST" and await self._gate.senders.may_start_alerts(request):
                     self._lost_alerts.report(
                         "an unknown path", get_sender_address(request), fault.problem, fault.remedy
                     )

@@ -8,37 +8,24 @@ from fastapi import Request
 from starlette.types import ASGIApp
 
 from incident_commander.alerts.sources import ENDPOINTS, AlertEndpoint
-from incident_commander.alerts.sources.pagerduty import ROUTING_KEY_CHARACTERS
 from incident_commander.core.access import Operator
 from incident_commander.core.access.identity import find_client_address, get_session_cookie_name
 from incident_commander.core.access.origins import Origins, explain_how_to_allow_host
 from incident_commander.core.access.rights import Forbidden
 from incident_commander.core.access.rules import AccessRule, load_access_rules
-from incident_commander.core.access.senders import SenderAuthenticator, UnknownSender, read_opsgenie_api_key
+from incident_commander.core.access.senders import read_opsgenie_api_key
 from incident_commander.core.base import Digest
 from incident_commander.core.privacy.log_access import limit_logs_to
 from incident_commander.incidents.fixing.approvers import list_option_approvers
 from incident_commander.incidents.people.permission import Fields, Permission
 from incident_commander.web.setup.known_senders import KnownSenders
 
-from ..alerts.body import MAX_OWN_BYTES, read_bytes, read_json
+from ..alerts.body import read_json
 from ..problems import Refused
+from .sender_check import SENDER_SECRET, SenderCheck
 
 _IN_PROCESS = "incident_commander.in_process"
 """The ASGI scope key that marks a request as an internal call within this process. External requests cannot set it."""
-
-KEY_NAME = "incident_commander.key_name"
-"""The ASGI scope key that holds the name of a sender's API key in IC_ALERT_SECRETS."""
-HAS_SECRET = "incident_commander.has_secret"
-"""The ASGI scope key that records whether the sender of a change event presented a valid secret.
-
-If routing keys are required, this value authenticates senders that do not have a routing key.
-"""
-
-UNPROVEN = "incident_commander.unproven"
-"""The ASGI scope key that marks a request whose credentials are in its body, and have therefore not been checked."""
-SENDER_SECRET = "incident_commander.sender_secret"
-"""The ASGI scope key that marks a sender's request. It holds the sender's valid secret, or no bytes."""
 
 _SOURCES = frozenset(endpoint.path for endpoint in ENDPOINTS)
 _ANY_SOURCE = "/api/alerts/{source}"
@@ -65,19 +52,10 @@ class RequestGate:
     def __init__(
         self, permission: Permission, plugins: Sequence[AlertEndpoint] = (), known: KnownSenders | None = None
     ) -> None:
-        self._known = known
         self._sources = _SOURCES | {endpoint.path for endpoint in plugins}
         self._permission, self._identity = permission, permission.identity
-        settings = self._identity.settings
-        self._origins, self._senders = Origins(settings), SenderAuthenticator(settings.alert_secrets)
-        self._has_configured_secrets = bool(settings.alert_secrets)
-        self._checks_its_senders = {
-            "/api/alerts/sns": bool(settings.sns_topics),
-            **dict.fromkeys(("/v2/enqueue", "/v2/change/enqueue"), bool(settings.pagerduty_routing_keys)),
-        }
-        keys = (key for key in settings.pagerduty_routing_keys if len(key.get_secret_value()) == ROUTING_KEY_CHARACTERS)
-        secrets = {f"sender {at}": key for at, key in enumerate((*keys, *settings.alert_secrets.values()))}
-        self._deployers = SenderAuthenticator(secrets)
+        self._origins = Origins(self._identity.settings)
+        self.senders = SenderCheck(self._identity, known)
 
     async def __call__(self, request: Request) -> None:
         """Authorise the request, or raise an exception that `problems` converts to an error response."""
@@ -100,23 +78,9 @@ class RequestGate:
         elif not self._origins.admits_read(request):
             await self._check_read_by_other_name(request, route)
         if rule.needs == "sender":
-            await self._check_sender(request, path)
+            await self.senders.admit(request, path)
         elif rule.needs not in ("nothing", "signature"):
             await self._check_caller(request, rule, route)
-
-    async def has_sender_secret(self, request: Request) -> bool:
-        """Return whether a request's headers or URL have the secret that alerts need, if they need one."""
-        secret, is_required = await self._read_saved_secret()
-        has_secret = bool(await self._senders.find_secret(request, _no_body, secret))
-        return "origin" not in request.headers and (has_secret or not is_required)
-
-    async def _read_saved_secret(self) -> tuple[str, bool]:
-        """Return Setup's secret, and whether Setup or IC_ALERT_SECRETS requires a secret."""
-        if self._known is None:
-            return "", self._has_configured_secrets
-        if not self._known.secret.is_loaded:
-            await self._known.load()  # Otherwise, a worker that has just started would admit anybody.
-        return self._known.secret.value, self._has_configured_secrets or self._known.secret.is_required
 
     def _check_site(self, request: Request, rule: AccessRule) -> None:
         headers = request.headers
@@ -148,28 +112,6 @@ class RequestGate:
         # A foreign page can send any header, even that of a proxy, but has no valid token or session.
         if not (await self._identity.of(request)).proof:
             raise _unknown_host(request.headers["host"])
-
-    async def _check_sender(self, request: Request, path: str) -> None:
-        body = partial(read_bytes, request)
-        secret, is_required = await self._read_saved_secret()
-        request.scope[SENDER_SECRET] = b""
-        if self._checks_its_senders.get(path):
-            request.scope[UNPROVEN] = True
-            if path == "/v2/change/enqueue":
-                request.scope[HAS_SECRET] = bool(await self._deployers.find_secret(request, body, secret))
-            return
-        length = request.headers.get("content-length", "")
-        # Reading a large body for its signature would refuse a sender that needs no secret.
-        may_read = is_required or (length.isdecimal() and float(length) <= MAX_OWN_BYTES)
-        request.scope[SENDER_SECRET] = await self._senders.find_secret(request, body if may_read else _no_body, secret)
-        if request.scope[SENDER_SECRET] or not is_required:
-            request.scope[KEY_NAME] = self._senders.name_of(read_opsgenie_api_key(request))
-            return
-        remedy = (
-            "send the secret from Setup or one of IC_ALERT_SECRETS as a bearer token, an API key or a password, "
-            "or sign the body with it"
-        )
-        raise UnknownSender("Authorization", "alerts need the secret of their source", remedy)
 
     async def _check_caller(self, request: Request, rule: AccessRule, route: str) -> None:
         who = request.scope["user"] = await self._caller(request, rule)
@@ -212,10 +154,6 @@ def rule_of(method: str, path: str) -> AccessRule | None:
     """Return the access rule of a route, given the route's declared path."""
     path = _ANY_SOURCE if path in _SOURCES else path
     return load_access_rules().get(f"{'GET' if method == 'HEAD' else method} {path}")
-
-
-async def _no_body() -> bytes:
-    return b""
 
 
 def _unknown_host(host: str) -> Refused:

@@ -1,25 +1,19 @@
 """Tells `KnownSenders` whether each request to an alert endpoint was accepted or refused."""
 
-import re
 from dataclasses import dataclass
 
 from starlette.requests import HTTPConnection
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from incident_commander.core.access.identity import find_client_address
 from incident_commander.core.access.senders import DOCTOR_AGENT, list_sent_tokens
-from incident_commander.web.setup.known_senders import KnownSender, KnownSenders
+from incident_commander.web.setup.known_senders import KnownSenders
 
-from .gate import SENDER_SECRET, UNPROVEN
+from .sender_check import HAS_ADMIN_TOKEN, SENDER_SECRET, UNPROVEN, identify_sender, is_unverified_sender
 
 PROOF_FAILED = "incident_commander.proof_failed"
 """The ASGI scope key that marks a refusal for the credentials in a body, whose status is not 401 or 403."""
-
-_NOT_PLAIN = re.compile(r"[^A-Za-z0-9 -]")
-_NOT_IN_ADDRESS = re.compile(r"[^0-9a-f.:]")
-_PORT = re.compile(r"(\.\d+|\]):\d+$")
-_MAX_NAME_LENGTH = 45
-_OPSGENIE_ENDPOINTS = ("/v2/alerts", "/v2/heartbeats")
+PARTLY_REFUSED = "incident_commander.partly_refused"
+"""The ASGI scope key that marks a successful request of which a part was refused, because its sender is not known."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,23 +35,17 @@ class SenderWatch:
 
 
 def _note_response(senders: KnownSenders, request: HTTPConnection, path: str, status: int) -> None:
-    program = request.headers.get("user-agent", "").partition("/")[0]  # without the version, which upgrades change
-    sender = KnownSender(
-        program=_NOT_PLAIN.sub("", program[:_MAX_NAME_LENGTH]) or "an unnamed program",
-        address=_find_address(request),
-        endpoint=next(filter(path.startswith, _OPSGENIE_ENDPOINTS), path),
-        fingerprint=senders.secret.compute_fingerprint(request.scope[SENDER_SECRET]) if status < 300 else "",
-        has_own_proof=UNPROVEN in request.scope or path.startswith("/integrations/"),
-    )
-    if status < 300 and program != DOCTOR_AGENT:
+    sender, scope = identify_sender(request, path), request.scope
+    if sender.program == DOCTOR_AGENT:
+        return
+    if is_unverified_sender(request):
+        is_refused = status == 401 or PARTLY_REFUSED in scope
+        if is_refused or status < 300:
+            senders.note_unverified(sender, is_refused=is_refused)
+        return
+    sender.has_own_proof = UNPROVEN in scope or HAS_ADMIN_TOKEN in scope or path.startswith("/integrations/")
+    if status < 300:
+        sender.fingerprint = senders.secret.compute_fingerprint(scope[SENDER_SECRET])
         senders.note_accepted(sender)
-    elif status in (401, 403) or request.scope.get(PROOF_FAILED):
+    elif status in (401, 403) or scope.get(PROOF_FAILED):
         senders.note_refused(sender, list_sent_tokens(request))
-
-
-def _find_address(request: HTTPConnection) -> str:
-    """Return the sender's address. Behind an untrusted proxy, strangers would otherwise share it with the senders."""
-    client = find_client_address(request)
-    hops = ",".join(request.headers.getlist("x-forwarded-for"))
-    last_hop = _NOT_IN_ADDRESS.sub("", _PORT.sub(r"\1", hops.rpartition(",")[2].strip()[:_MAX_NAME_LENGTH]))
-    return f"{last_hop} via {client}" if last_hop and client == request.scope.get("peer") else client

@@ -18,7 +18,8 @@ from incident_commander.core.base import Fingerprint, JsonObject
 from incident_commander.core.store import StoredAlert
 
 from ..alerts.body import read_json
-from ..alerts.requests import build_alert_body_schema, read_alerts, report_unstored_alerts
+from ..alerts.requests import accept_alerts, build_alert_body_schema, read_alerts
+from ..guards.sender_check import build_unverified_refusal, is_unverified_sender, require_verified_sender
 from ..problems import Refused
 from ..services import ApiServices
 from .protocol import (
@@ -66,7 +67,7 @@ def build_opsgenie_alerts_router(services: ApiServices) -> APIRouter:
     router = APIRouter(prefix="/v2/alerts", tags=["Opsgenie"], responses=RESPONSES)
 
     def own(request: Request) -> OwnAlerts:
-        return OwnAlerts(services.intake, services.database, hash_caller_key(request))
+        return OwnAlerts(services.intake, services.database, hash_caller_key(request), is_unverified_sender(request))
 
     @router.post(
         "", status_code=202, response_model=OpsgenieAnswer, openapi_extra=build_alert_body_schema("An alert.", _ALERT)
@@ -83,8 +84,7 @@ def build_opsgenie_alerts_router(services: ApiServices) -> APIRouter:
             )
 
         alert = await read_alerts(request, services, parse)
-        if failed := (await services.intake.accept((alert,))).failed:
-            report_unstored_alerts(request, services, failed)
+        if failed := (await accept_alerts(request, services, (alert,))).failed:
             raise BadAlert("body", alert.name, failed[0].reason, "report this error with the server's log")
         return _build_accepted_response(request, alert.fingerprint, "create", "done", *notes)
 
@@ -143,6 +143,8 @@ async def _act(request: Request, own: OwnAlerts, identifier: str, kind: Identifi
     needed = "note" if action == "notes" else action
     if needed in ("note", "tags", "details", "message", "priority") and not body.get(needed):
         raise BadAlert(needed, body.get(needed), "this is missing", "send a value that is not empty")
+    if action in ("acknowledge", "notes"):
+        require_verified_sender(request, "acknowledge an alert or add a note")
     stored = await own.find(decode_path_parameter(identifier), kind)
     if stored is None:
         return _build_accepted_response(request, NO_ALERT, action, "noalias" if kind == "alias" else "unknown")
@@ -150,12 +152,13 @@ async def _act(request: Request, own: OwnAlerts, identifier: str, kind: Identifi
         return _build_accepted_response(request, stored.alert.fingerprint, action, "closed")
     result = "done"
     if action == "close":
-        await own.close(stored)
+        if not await own.close(stored):
+            raise build_unverified_refusal("end an alert")
     elif action == "acknowledge":
         result = "done" if await own.acknowledge(stored, user) else "noted"
     elif action != "notes":
         await own.change(stored, _setting(action, body.get(action)))
-    if note:
+    if note and not own.is_unverified:
         await own.note(stored, user, note)
     return _build_accepted_response(request, stored.alert.fingerprint, action, result)
 

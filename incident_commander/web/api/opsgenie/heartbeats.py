@@ -9,10 +9,13 @@ from pydantic import JsonValue
 from incident_commander.alerts.opsgenie.definitions import Definition, read_heartbeat_definition
 from incident_commander.alerts.opsgenie.heartbeats import OwnHeartbeats
 from incident_commander.alerts.parsing.fields import convert_json_to_text, read_object
+from incident_commander.core.access.senders import read_opsgenie_api_key
+from incident_commander.core.access.token import MIN_TOKEN_LENGTH
 from incident_commander.core.base import JsonObject
 from incident_commander.core.store import Heartbeat
 
 from ..alerts.body import build_model_body_schema, read_json
+from ..guards.sender_check import is_unverified_sender, require_verified_sender
 from ..problems import Refused
 from ..services import ApiServices
 from .protocol import (
@@ -34,7 +37,16 @@ def build_heartbeats_router(services: ApiServices) -> APIRouter:
     router = APIRouter(prefix="/v2/heartbeats", tags=["Opsgenie"], responses=RESPONSES)
 
     def own(request: Request) -> OwnHeartbeats:
+        require_verified_sender(request, "use heartbeats")
         return OwnHeartbeats(services.intake, services.database, hash_caller_key(request))
+
+    async def own_for_ping(request: Request, name: str) -> OwnHeartbeats:
+        # Jobs often change their address, and only a known sender can have created a heartbeat with this key.
+        if is_unverified_sender(request) and len(read_opsgenie_api_key(request)) >= MIN_TOKEN_LENGTH:
+            heartbeats = OwnHeartbeats(services.intake, services.database, hash_caller_key(request))
+            if await heartbeats.find(name):
+                return heartbeats
+        return own(request)
 
     @router.get("/{name:path}/ping", status_code=202, response_model=OpsgenieAnswer)
     @router.post("/{name:path}/ping", status_code=202, response_model=OpsgenieAnswer)
@@ -42,7 +54,8 @@ def build_heartbeats_router(services: ApiServices) -> APIRouter:
     @router.patch("/{name:path}/ping", status_code=202, response_model=OpsgenieAnswer)
     async def ping_heartbeat(request: Request, name: str) -> JSONResponse:
         """Report that a job is alive. The body is ignored. If no heartbeat has this name, one is created."""
-        pinged = _shown(await own(request).ping(decode_path_parameter(name)))
+        name = decode_path_parameter(name)
+        pinged = _shown(await (await own_for_ping(request, name)).ping(name))
         notes: list[JsonValue] = [] if "interval" in pinged else [_NO_INTERVAL]
         return build_opsgenie_response(request, 202, result="PONG - Heartbeat received", notes=notes)
 

@@ -13,7 +13,7 @@ from incident_commander.alerts import hash_routing_key
 from incident_commander.core.access.senders import read_opsgenie_api_key
 from incident_commander.core.base import Digest, JsonObject
 
-from ..guards.gate import KEY_NAME
+from ..guards.sender_check import KEY_NAME
 from ..problems import Problem, Refused
 
 BEGAN = "incident_commander.opsgenie"

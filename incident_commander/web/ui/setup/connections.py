@@ -51,17 +51,19 @@ def render_alerts_step() -> rx.Component:
         "Replace ",
         rx.el.code(snippets.SECRET),
         rx.cond(
-            _VIEW.alerts_need_secret | IS_ADMIN,
+            _VIEW.alerts_need_secret,
             " with one of the secrets in IC_ALERT_SECRETS.",
-            " with the secret that admins see here.",
+            rx.cond(
+                IS_ADMIN,
+                " with the secret that the command incident-commander alerts secret prints on the server.",
+                " with the secret that admins see here.",
+            ),
         ),
     )
     local = render_expandable(
         "Alertmanager runs on another machine or in a container",
         rx.el.p(
-            "The address above works only on this machine. First ",
-            rx.el.a("require a secret", href="#senders"),
-            ". Then add this to ",
+            "The address above works only on this machine. Add this to ",
             rx.el.code(".env"),
             " with your own address, restart, and copy the configuration again. People must then sign in.",
         ),

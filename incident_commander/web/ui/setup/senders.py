@@ -18,24 +18,23 @@ _VIEW = SetupState.senders
 
 
 def render_senders_part() -> rx.Component:
-    """Render the senders, and the forms that require and revoke the secret."""
-    confirm = rx.el.label(
-        rx.el.input(type="checkbox", name="confirmed", required=True, key=_VIEW.at_risk),
-        "Refuse the senders above that have no valid secret",
-        class_name="tick",
+    """Render the senders, and the forms that choose who may send and that revoke the secret."""
+    require = rx.fragment(
+        rx.cond(_VIEW.at_risk != "", rx.el.p("If you require a secret now, the senders without one will be refused.")),
+        _render_form("require", "Require a secret", render_hidden_field("at_risk", _VIEW.at_risk)),
     )
-    require = _render_form(
-        "require",
-        "Require a secret",
-        render_hidden_field("at_risk", _VIEW.at_risk),
-        rx.cond(_VIEW.at_risk != "", confirm),
+    waive = render_expandable(
+        "Accept alerts without a secret",
+        rx.el.p("Do this only on a network where you trust everybody who can reach this server."),
+        rx.cond(_VIEW.access != "known", _render_form("known", "Let anybody start alerts")),
+        rx.cond(_VIEW.access != "anybody", _render_form("anybody", "Let anybody start and end alerts")),
     )
     revoke = render_expandable(
         "Revoke the secret",
         rx.cond(
             SetupState.view.alerts_need_secret,
             rx.el.p("Senders that use Setup's secret will be refused. Give them one from IC_ALERT_SECRETS first."),
-            rx.el.p("You get a new secret to give to your senders. Until you require it, it is optional."),
+            rx.el.p("The secret stops working at once, and you get a new one to give to your senders."),
         ),
         _render_form("revoke", "Revoke"),
     )
@@ -44,29 +43,28 @@ def render_senders_part() -> rx.Component:
         render_muted_text(
             "A sender is listed only after it has sent something, so also check the tools that rarely send alerts."
         ),
-        rx.cond(
-            _VIEW.is_required,
-            _render_form("allow", "Stop requiring a secret"),
-            rx.cond(
-                ShownSecretState.secret != "",
-                rx.fragment(rx.cond(~SetupState.view.alerts_need_secret, require), revoke),
-            ),
-        ),
+        rx.cond(~_VIEW.is_fixed, rx.fragment(rx.cond(_VIEW.access != "secret", require), waive)),
+        rx.cond(ShownSecretState.secret != "", revoke),
         class_name="column",
     )
     return render_step_part(
         "senders",
-        "To keep strangers out, give every sender the secret, and then require it.",
+        "The secret keeps strangers from starting and ending your alerts.",
         render_operator_controls(controls, to="see the senders", right="administer"),
         render_step_result("senders"),
     )
 
 
 def _render_sender(row: KnownSenderRow) -> rx.Component:
+    sender = render_hidden_field("sender", row.key)
     return rx.el.li(
         render_mark(rx.cond(row.lacks_secret, "problem", "done")),
-        rx.el.div(rx.el.strong(row.name), render_muted_text(row.detail)),
-        _render_form("forget", "Forget", render_hidden_field("sender", row.key), kind="quiet-button"),
+        rx.el.div(
+            rx.el.strong(row.name),
+            render_muted_text(row.detail),
+            rx.cond(row.is_unverified, _render_form("mark", "Mark as known", sender)),
+        ),
+        _render_form("forget", "Forget", sender, kind="quiet-button"),
     )
 
 

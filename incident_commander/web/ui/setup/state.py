@@ -235,18 +235,19 @@ class SetupState(OperatorState):
 
     @_handle_change("save senders")
     async def change_senders(self, setup: Setup, by: str, form: Form) -> SetupResult:
-        """Require the alert secret, stop requiring it, revoke it, or forget a sender."""
+        """Choose who may send alerts, revoke the alert secret, mark a sender as known, or forget one."""
         match form["do"]:
             case "require":
                 await setup.senders.sync()
-                at_risk = build_senders_view(setup).at_risk
-                if at_risk and not (form.get("confirmed") and at_risk == form["at_risk"]):
-                    raise ValueError(
-                        "A sender without a valid secret would be refused. Review the list and confirm again."
-                    )
-                await setup.senders.secret.set_required(by, True)
-            case "allow":
-                await setup.senders.secret.set_required(by, False)
+                if not set(build_senders_view(setup).at_risk.split(",")) <= {"", *form["at_risk"].split(",")}:
+                    raise ValueError("Another sender without a valid secret has appeared. Review the list again.")
+                await setup.senders.secret.set_access(by, "secret")
+            case "known":
+                await setup.senders.secret.set_access(by, "known")
+            case "anybody":
+                await setup.senders.secret.set_access(by, "anybody")
+            case "mark":
+                await setup.senders.mark_as_known(by, form["sender"])
             case "revoke":
                 await setup.senders.secret.revoke(by)
             case "forget":

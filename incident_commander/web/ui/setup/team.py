@@ -73,9 +73,6 @@ def _render_account() -> rx.Component:
 def _render_phone() -> rx.Component:
     how = render_expandable(
         "How to get an HTTPS address",
-        rx.el.p(
-            "First ", rx.el.a("require a secret for alerts", href="#senders"), ", so that strangers cannot page you."
-        ),
         rx.el.p("Point a DNS name at this machine, and run a proxy that gets a certificate for it, such as Caddy:"),
         render_command(_PROXY, _TEAM.local_address, label="Command that runs an HTTPS proxy"),
         rx.el.p(

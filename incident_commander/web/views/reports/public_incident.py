@@ -131,7 +131,7 @@ def build_public_incident(record: IncidentRecord, components: tuple[str, ...]) -
     return PublicIncident(
         reference=hashlib.sha256(incident.id.encode()).hexdigest()[:12],
         components=components,
-        level="disrupted" if incident.severity == "critical" else "degraded",
+        level="disrupted" if incident.public_severity == "critical" else "degraded",
         spans=tuple(spans),
         updates=tuple(updates),
         messages=tuple(

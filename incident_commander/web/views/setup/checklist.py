@@ -36,7 +36,7 @@ _SENDERS = {
     "pagerduty": "a tool that uses PagerDuty's API", "opsgenie": "a tool that uses Opsgenie's API",
 }  # fmt: skip
 _READ_ONLY = {
-    "senders": ("alert_secrets",),
+    "senders": ("alert_access", "alert_secrets"),
     "metrics": ("prometheus_url", "topology_file"),
     "notifications": ("notify_urls", "notify_file"),
     "fixes": ("policy_file",),

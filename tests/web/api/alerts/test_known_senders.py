@@ -6,6 +6,7 @@ from incident_commander.alerts import Intake
 from incident_commander.web.api import ApiServices, build_api
 from tests.alerts.test_sender_files import PROBE, PROBES, example, loaded
 from tests.alerts.worlds import Worlds
+from tests.web.api.served import on_trusted_network
 
 from ..acting import authenticator
 from ..served import Served, client_of
@@ -37,7 +38,14 @@ async def test_the_endpoint_reads_the_installations_own_files(served: Served, tm
         return None
 
     intake, own = Intake(served.database, Worlds(), opened), (loaded(tmp_path, PROBES),)
-    services = ApiServices(intake, served.database, served.operations, authenticator(), senders=own)
+    services = ApiServices(
+        intake,
+        served.database,
+        served.operations,
+        authenticator(),
+        senders=own,
+        permission=on_trusted_network(served.database),
+    )
     async with client_of(build_api(services)) as client:
         assert await became(await client.post(ROUTE, json=PROBE)) == ["opened"]
         assert await became(await client.post(ROUTE, json={**PROBE, "state": "green"})) == ["resolved"]

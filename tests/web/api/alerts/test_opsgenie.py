@@ -17,6 +17,7 @@ from incident_commander.web.ui.hosting.proxy import BehindProxy
 from tests.alerts.worlds import SetClock, Worlds
 from tests.core.access.team import team_in
 from tests.core.store.databases import opened
+from tests.web.api.served import on_trusted_network
 
 from ..acting import authenticator
 from ..operations import MockedOperations
@@ -78,7 +79,11 @@ async def sender(tmp_path):
     async with opened(tmp_path) as database:
         worlds = Worlds(SetClock(datetime.now(UTC)))
         taking = Intake(database, worlds, respond)
-        app = build_api(ApiServices(taking, database, MockedOperations(database), authenticator()))
+        app = build_api(
+            ApiServices(
+                taking, database, MockedOperations(database), authenticator(), permission=on_trusted_network(database)
+            )
+        )
         async with client_of(app) as client:
             client.headers.update(OWN)
             yield Sender(client, taking, worlds.live)

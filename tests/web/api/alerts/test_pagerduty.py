@@ -19,6 +19,7 @@ from incident_commander.web.api.services import ApiServices
 from tests.alerts.sources.test_pagerduty import KEY, LISTED, OTHER_KEY, event, of_group, payload
 from tests.alerts.worlds import Worlds
 from tests.core.store.databases import opened
+from tests.web.api.served import on_trusted_network
 
 from ..acting import authenticator
 from ..operations import MockedOperations
@@ -39,7 +40,13 @@ async def database(tmp_path: Path) -> AsyncIterator[Database]:
 
 @pytest.fixture
 async def services(database: Database) -> ApiServices:
-    return ApiServices(Intake(database, Worlds(), nobody), database, MockedOperations(database), authenticator())
+    return ApiServices(
+        Intake(database, Worlds(), nobody),
+        database,
+        MockedOperations(database),
+        authenticator(),
+        permission=on_trusted_network(database),
+    )
 
 
 @pytest.fixture
@@ -217,10 +224,10 @@ async def test_a_refusal_is_in_pagerdutys_form_and_in_ours(
     assert error["remedy"] in sentence
 
 
-async def test_a_dedup_key_that_is_too_long_is_refused_by_its_length(client: httpx.AsyncClient) -> None:
-    answer = await client.post("/v2/enqueue", json=event(dedup_key="x" * 300))
-    assert "300 characters" in assert_refused(answer, 400, "dedup_key")["problem"]
-    assert await incidents(client) == []
+async def test_a_dedup_key_that_is_too_long_is_shortened_and_stays_unique(client: httpx.AsyncClient) -> None:
+    keys = [await send(client, event(dedup_key=key)) for key in ("x" * 300, "x" * 299 + "y", "x" * 300)]
+    assert keys[0] == keys[2] != keys[1]
+    assert await send(client, event(dedup_key=keys[0])) == keys[0]
 
 
 async def test_only_the_integrations_set_may_send(services: ApiServices) -> None:

@@ -37,6 +37,7 @@ def test_alerts_are_paged_during_the_build_and_after_it_fails(tmp_path):
     url = f"http://127.0.0.1:{port}"
     env = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))}
     env |= {"IC_HOST": "127.0.0.1", "IC_PORT": str(port), "IC_CACHE_DIR": str(cache), "IC_DATA_DIR": str(tmp_path)}
+    env["IC_ALERT_ACCESS"] = "anybody"
     with http_server(Channel) as channel, contextlib.ExitStack() as stack:
         env["IC_NOTIFY_URLS"] = json.dumps([channel.replace("http", "json")])
         with hold_file_lock(cache / "tools/build.lock"):  # the build waits for this lock

@@ -53,6 +53,21 @@ async def opened(team, service="secret-checkout", severity="critical", env="prod
     return answer.json()["outcomes"][0]["incident_id"]
 
 
+@pytest.mark.parametrize(
+    ("labels", "is_shown"),
+    [({}, True), ({"cluster": "eu-1"}, True), ({"cluster": "staging-eu"}, False), ({"namespace": "staging"}, False)],
+)
+async def test_an_alert_without_an_environment_counts_as_production_from_this_version_on(team, labels, is_shown):
+    alert = webhook({"alertname": "Down", "service": "secret-checkout", "severity": "critical"} | labels)
+    (outcome,) = (await team.visitor().post("/api/alerts/alertmanager", json=alert)).json()["outcomes"]
+    async with team.commander.database.read() as unit:
+        incident = await unit.incidents.get(outcome["incident_id"])
+    status_file = team.commander.operations.status_file
+    assert status_file.covers(incident) == is_shown
+    stored_by_version_0_7 = incident.model_dump_json(exclude={"may_be_production"})
+    assert not status_file.covers(type(incident).model_validate_json(stored_by_version_0_7))
+
+
 async def do(team, incident, what, **body):
     return (await team.operator.post(f"/api/incidents/{incident}/{what}", json=body)).raise_for_status()
 

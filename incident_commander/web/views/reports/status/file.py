@@ -64,11 +64,13 @@ class StatusFile(Value):
         """Return whether an incident is real and matches the environments, severities and components in the file.
 
         A declaration states no environment, so whoever publishes an update about it decides that it affects customers.
+        An unverified incident also needs such an update.
         """
         is_announced = has_public_update and not incident.environment and DECLARED_SOURCE in incident.sources
         return (
             not (incident.traits.simulated or incident.self_test)
-            and incident.severity in self.severities
+            and (has_public_update or not incident.is_unverified)
+            and incident.public_severity in self.severities
             and (is_announced or self._covers_environment(incident))
             and bool(self.components_of(incident))
         )
@@ -80,6 +82,8 @@ class StatusFile(Value):
         names = list_environment_names(environment, incident.namespace or "", incident.scope)
         if stage not in ("", PRODUCTION):
             names = tuple(name for name in names if infer_environment_stage(name) != PRODUCTION)
+        elif _is_assumed_production(incident, names):
+            names = (*names, PRODUCTION)
         # An incident does not keep the sender's spelling, which a pattern such as `prd*` matches in a route.
         stored_names = (normalise_environment(pattern.strip("*")) for pattern in self.environments)
         matcher = Matcher(ENVIRONMENTS, (*self.environments, *stored_names))
@@ -96,6 +100,13 @@ def load_status_file(path: FileSource | None) -> StatusFile | None:
     return TomlFile.read(path, BadSettings, setting="IC_STATUS_FILE", docs="docs/how-to/reports.md").validate_as(
         StatusFile
     )
+
+
+def _is_assumed_production(incident: Incident, names: Iterable[str]) -> bool:
+    """Return whether an incident counts as production, as in grouping, because nothing names another stage."""
+    if not incident.may_be_production or incident.is_only_declared or "environment" in incident.scope:
+        return False
+    return all(infer_environment_stage(name) in ("", PRODUCTION) for name in names)
 
 
 def _matches(patterns: Iterable[str], names: Iterable[str]) -> bool:

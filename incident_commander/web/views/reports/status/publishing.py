@@ -24,8 +24,8 @@ def explain_unpublished(status: StatusFile | None, record: IncidentRecord) -> st
     hidden = "the status page does not show this incident"
     if incident.traits.simulated or incident.self_test or not was_an_outage(record):
         return hidden
-    if incident.severity not in status.severities:
-        return f"{hidden}. The status file does not list the severity {incident.severity}"
+    if incident.public_severity not in status.severities:
+        return f"{hidden}. The status file does not list the severity {incident.public_severity}"
     if not status.components_of(incident):
         return f"{hidden}. No component in the status file has one of its services"
     return f"{hidden}. The status file does not list its environment ({incident.environment or 'none'})"
