@@ -127,9 +127,7 @@ def build_envelopes(
     _reset_rounds_of_first_pages(pages.values(), before)
     withdrawn = list_pagers_to_retrigger(paging, before, history, routing)
     envelopes = [*_pager_resets(paging, before, history, routing, now, withdrawn), *pages.values()]
-    if before is not None and (unpaged := [name for name in withdrawn if name not in of_channel]):
-        envelopes.append(Envelope("untaken", before.severity, True, {name: [] for name in unpaged}))
-        of_channel |= dict.fromkeys(unpaged, envelopes[-1])
+    envelopes += _build_retriggers(before, withdrawn, of_channel)
     if assignment is not None and update.known is not None:
         channels = _list_assignee_channels(assignment, update.known.severity, routing)
         if names := [name for name in channels if name not in of_channel]:
@@ -509,6 +507,18 @@ def list_pagers_to_retrigger(
     unanswered = paging.unanswered_channels if paging.holder else {*paging.unanswered_channels, *routing.always}
     waiting = (name for name in before.channels if name in unanswered and name in routing.channels)
     return [name for name in waiting if routing.channels[name].acknowledges]
+
+
+def _build_retriggers(
+    before: NotifiedState | None, pagers: Sequence[str], of_channel: dict[str, Envelope]
+) -> list[Envelope]:
+    """Return a page for those of the paging services that get no other one, and add them to `of_channel`."""
+    unpaged = [name for name in pagers if name not in of_channel]
+    if before is None or not unpaged:
+        return []
+    envelope = Envelope("untaken", before.severity, True, {name: [] for name in unpaged})
+    of_channel |= dict.fromkeys(unpaged, envelope)
+    return [envelope]
 
 
 def _pager_resets(

@@ -152,9 +152,8 @@ async def prepare_dispatch(
     notifications = [_with_seen(notification, history) for notification in notifications]
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
     known = _known(update, paging, incident, history, addressed, routing)
-    if known is not None and list_pagers_to_retrigger(paging, before, history, routing):
-        known = known.updated({"acknowledged": history.withdrawn})
     dispatch = Dispatch(incident, paging, before, known, title, deadline, notifications, is_paged)
+    _note_forwarded_withdrawal(dispatch, history, routing)
     _cancel_repeats(dispatch, now)
     return dispatch
 
@@ -233,6 +232,12 @@ def _with_model_news(
         return update, []
     reported = notified.updated({"conclusions": (*notified.conclusions, key)})
     return replace(update, known=reported), build_model_envelopes(change, paging, notified, addressed, routing)
+
+
+def _note_forwarded_withdrawal(dispatch: Dispatch, history: PagingHistory, routing: Routing) -> None:
+    """Make sure that one withdrawn acknowledgement triggers a paging service only once."""
+    if dispatch.known is not None and list_pagers_to_retrigger(dispatch.paging, dispatch.before, history, routing):
+        dispatch.known = dispatch.known.updated({"acknowledged": history.withdrawn})
 
 
 def _cancel_repeats(dispatch: Dispatch, now: datetime) -> None:
