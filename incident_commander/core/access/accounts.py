@@ -1,9 +1,12 @@
 """Manages accounts: invitations, roles, passwords, sessions and tokens. Changes are recorded in the ledger."""
 
+import logging
 import secrets
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
+
+from sqlalchemy.exc import SQLAlchemyError
 
 from ..event import INSTALLATION, NewEvent
 from ..privacy.redaction import redact_secrets
@@ -14,8 +17,9 @@ from ..store.repositories.accounts import Account, Credential
 from ..store.repositories.personal_channels import expire_devices, put_encrypted_channels
 from ..texts.wording import join_with_and
 from .authenticator import MAX_NAME_LENGTH, Operator, Unauthenticated
-from .holders import holders, list_account_roles, list_approvers
+from .holders import holders, list_account_roles, list_approvers, list_confirmed_roles
 from .passwords import hash_password
+from .refresh_tokens import RefreshToken, store_refresh_token
 from .rights import RIGHTS, Forbidden, Rights, Teams, parse_roles
 from .token import hash_token
 
@@ -24,6 +28,8 @@ PREFIXES = {"session": "ics_", "token": "icp_", "invitation": "ici_"}
 PROXY_SUBJECT = "proxy"
 """The subject of everybody whom a proxy signs in, because it reports only a name."""
 INVITATION_LIFE = timedelta(days=7)
+RECONFIRM_AFTER = timedelta(hours=1)
+"""The age at which an account's confirmation is renewed. It leaves most of a day for an outage of the provider."""
 MAX_TOKEN_DAYS = 366
 MAX_CREDENTIALS_PER_KIND = 50
 """The per-account limit on tokens and, separately, on sessions. At the limit, a new token is rejected and a new session
@@ -34,6 +40,8 @@ UNCONFIRMED_ADMINS = KeyFamily("unconfirmed admin:{}", PresenceMarker)
 
 Their own sign-ins never count as fresh. Otherwise, a stolen session could invite an admin and accept the invitation.
 """
+
+log = logging.getLogger(__name__)
 
 
 class BadAccount(ValueError):
@@ -57,8 +65,17 @@ class Accounts:
         return list_account_roles(account, self.group_roles)
 
     def rights_of(self, account: Account) -> Rights:
-        """Return the rights that the account's current roles grant."""
-        return Rights.of(self.roles_of(account), self.teams)
+        """Return the rights with which the account's owner may act now."""
+        return Rights.of(list_confirmed_roles(account, self.group_roles, datetime.now(UTC)), self.teams)
+
+    def needs_sign_in(self, account: Account) -> bool:
+        """Return whether all of the account's roles have lapsed until the next single sign-on."""
+        has_none = not list_confirmed_roles(account, self.group_roles, datetime.now(UTC))
+        return has_none and bool(self.roles_of(account))
+
+    def select_known_groups(self, groups: Iterable[str]) -> tuple[str, ...]:
+        """Return those of the groups that have a role."""
+        return tuple(sorted(self.group_roles.keys() & set(groups)))
 
     async def approvers(self, service: str, named_by_policy: Sequence[str], *, is_written: bool = False) -> list[str]:
         """Return the names of those who can approve an action on a service now. See `list_approvers`."""
@@ -118,7 +135,9 @@ class Accounts:
             await record_access_change(unit, account.name, account.name, "accepted the invitation")
         return account
 
-    async def admit(self, known: Account, *, verified: bool, groups_known: bool = True) -> Account:
+    async def admit(
+        self, known: Account, *, verified: bool, groups_known: bool = True, refresh_token: RefreshToken | None = None
+    ) -> Account:
         """Return the account of a person whom the identity provider or the proxy has authenticated.
 
         The account is created if it does not exist.
@@ -128,24 +147,44 @@ class Accounts:
             verified: Whether the name was verified. Only a verified name may claim an invitation.
             groups_known: False if the provider failed to report the groups. The person's stored groups then remain in
                 the database, but are not used to grant access.
+            refresh_token: The token with which the provider can be asked again. Without one, any earlier one is kept.
 
         Raises:
             Forbidden: The person has no role, their access was revoked, or the name belongs to another account.
         """
-        groups = tuple(sorted(self.group_roles.keys() & set(known.groups)))
+        groups = self.select_known_groups(known.groups)
         known = known.updated({"name": _line("name", known.name), "groups": groups})
         async with self.database.read() as unit:
             stored = await _find_known(unit, known)
         if stored and stored.groups and not groups_known:
             raise Forbidden(f"the groups of {known.name} could not be confirmed")
-        if (account := self._admitted(known, stored, verified)) == stored:
-            return account
+        if (account := self._admitted(known, stored, verified)) == stored and refresh_token is None:
+            return await self._reconfirm(account)
         async with self.database.write() as unit:
             stored = await _find_known(unit, known)
-            account = self._admitted(known, stored, verified)
+            admitted = self._admitted(known, stored, verified)
+            account = admitted.updated({"confirmed_at": datetime.now(UTC)})
             await (unit.accounts.put(account) if stored and stored.subject else self._replace(unit, account))
-            await record_access_change(unit, account.name, account.name, "groups reported", ", ".join(groups))
+            if refresh_token is not None:
+                await store_refresh_token(self.database, unit, account.name, refresh_token)
+            if admitted != stored:
+                await record_access_change(unit, account.name, account.name, "groups reported", ", ".join(groups))
         return account
+
+    async def _reconfirm(self, account: Account) -> Account:
+        """Note that an unchanged account was confirmed. A proxy does so with each request, so few are stored."""
+        now = datetime.now(UTC)
+        if account.confirmed_at is not None and now - account.confirmed_at < RECONFIRM_AFTER:
+            return account
+        confirmed = account.updated({"confirmed_at": now})
+        try:
+            async with self.database.write() as unit:
+                if (current := await unit.accounts.get(account.name)) != account:
+                    return current or account
+                await unit.accounts.put(confirmed)
+        except SQLAlchemyError as error:  # People must be able to look at incidents while the disk is full.
+            log.warning("account=<%s>, reason=<%s> | a confirmation was not stored", account.name, type(error).__name__)
+        return confirmed
 
     def _admitted(self, known: Account, stored: Account | None, verified: bool) -> Account:
         if stored is None:
@@ -156,7 +195,7 @@ class Accounts:
             raise Forbidden(f"the access of {known.name} was revoked")
         if stored.subject != known.subject and (stored.subject or stored.password_hash or not verified):
             raise Forbidden(f"the name {known.name} belongs to an account that uses another sign-in method")
-        return stored.updated({"subject": known.subject, "groups": known.groups})
+        return stored.updated({"subject": known.subject, "groups": known.groups, "is_suspended": False})
 
     async def set_roles(self, name: str, roles: str, by: str, *, is_confirmed: bool = True) -> Account:
         """Replace an account's roles. The change applies immediately to its sessions and tokens."""
@@ -165,7 +204,7 @@ class Accounts:
             account = before.updated({"roles": parse_roles(roles, self.teams)})
             self.require_remaining_admin(await unit.accounts.all(), [account])
             await unit.accounts.put(account)
-            if is_confirmed or not self.rights_of(before).has("administer"):
+            if is_confirmed or not self._list_admins([before]):
                 await self._note_confirmation(unit, account, is_confirmed=is_confirmed)
             await record_access_change(unit, by, account.name, "roles set", ", ".join(account.roles))
         return account
@@ -249,7 +288,7 @@ class Accounts:
 
     async def _note_confirmation(self, unit: Unit, account: Account, *, is_confirmed: bool) -> None:
         key = UNCONFIRMED_ADMINS.of(account.name.lower())
-        if is_confirmed or not self.rights_of(account).has("administer"):
+        if is_confirmed or not self._list_admins([account]):
             await unit.values.delete(key)
         else:
             await unit.values.put(key, PresenceMarker())
@@ -260,6 +299,7 @@ class Accounts:
         A lost phone must get no more acknowledgement links. Numbers and addresses are kept unless access is revoked.
         """
         await unit.accounts.put(account)
+        await store_refresh_token(self.database, unit, account.name, None)
         if account.revoked:
             await put_encrypted_channels(unit.values, account.name, None)
         else:

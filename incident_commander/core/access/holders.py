@@ -1,12 +1,15 @@
 """Finds the people who hold a right, so that a request can go to somebody who may answer it."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime, timedelta
 
 from ..store.repositories.accounts import Account
 from .rights import Right, Rights, Teams
 
 GroupRoles = Mapping[str, Sequence[str]]
 """A mapping from each group of the identity provider to its roles. `*` stands for everybody who signs in there."""
+MAX_CONFIRMATION_AGE = timedelta(days=1)
+"""How long the roles of groups count after the identity provider or the proxy last confirmed the person."""
 
 
 def holders(
@@ -52,3 +55,15 @@ def list_account_roles(account: Account, group_roles: GroupRoles) -> tuple[str, 
     groups = (*account.groups, "*") if account.subject else ()
     inherited = (role for group in groups for role in group_roles.get(group, ()))
     return () if account.revoked else tuple(dict.fromkeys((*account.roles, *inherited)))
+
+
+def list_confirmed_roles(account: Account, group_roles: GroupRoles, now: datetime) -> tuple[str, ...]:
+    """Return those of the account's roles with which its owner may act now. A new sign-in brings the others back.
+
+    Paging uses `list_account_roles` instead, so that it does not depend on the identity provider.
+    """
+    if account.is_suspended:
+        return ()
+    if account.confirmed_at is not None and now - account.confirmed_at > MAX_CONFIRMATION_AGE:
+        return list_account_roles(account, {})
+    return list_account_roles(account, group_roles)

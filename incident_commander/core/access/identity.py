@@ -190,6 +190,10 @@ class Identity:
             return operator if self.operator_token.holds(operator) else None
         if account is None or account.revoked:
             return None
+        if self.accounts.needs_sign_in(account):
+            if kind == "token":
+                raise Unauthenticated("token", "the roles of this token's owner have lapsed", "they must sign in again")
+            return None
         person = self._person(account, found.digest)
         if kind != "token":
             return replace(person, signed_in_at=found.created_at, is_unconfirmed=is_unconfirmed)

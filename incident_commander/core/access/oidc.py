@@ -19,7 +19,9 @@ from ..store.repositories.accounts import Account
 from ..utilities.http import RoutingTransport, describe_http_failure
 from .authenticator import Unauthenticated
 from .bind import is_loopback
+from .holders import MAX_CONFIRMATION_AGE
 from .overview import build_account_url
+from .refresh_tokens import RefreshToken
 
 TIMEOUT_SECONDS = 10
 MAX_LISTED_NAMES = 20
@@ -27,6 +29,8 @@ MAX_LISTED_NAMES = 20
 
 _Claims = Mapping[str, object]
 _FAILURES = (httpx2.HTTPError, AuthlibBaseError, JoseError, KeyError, TypeError, ValueError, RuntimeError)
+_REPEATED_CLAIMS = ("iss", "sub", "aud", "auth_time", "nonce")
+"""The claims that are compared with those of the first ID token (OpenID Connect Core, section 12.2)."""
 _REMEDIES = {
     "invalid_client": "check IC_OIDC_CLIENT_ID and IC_OIDC_CLIENT_SECRET",
     "'iss'": "set IC_OIDC_ISSUER to the issuer in the provider's discovery document",
@@ -46,12 +50,27 @@ class SignOn:
         verified: Whether the provider has verified the name.
         groups_known: False if the groups could not be read. This is not the same as having no groups.
         note: A description of what the provider omitted, which is shown if access is denied. May be empty.
+        refresh_token: The token with which the provider can be asked again later, if it gave a lasting one.
     """
 
     account: Account
     verified: bool
     groups_known: bool
     note: str
+    refresh_token: RefreshToken | None
+
+
+@dataclass(frozen=True, slots=True)
+class Renewal:
+    """The provider's answer to a refresh token.
+
+    Attributes:
+        token: The token to use next time. It is None if the provider has refused, as it does for a disabled user.
+        groups: The person's groups. It is None if the provider did not confirm them, as during an outage.
+    """
+
+    token: RefreshToken | None
+    groups: tuple[str, ...] | None = None
 
 
 class OidcProvider:
@@ -110,13 +129,37 @@ class OidcProvider:
         more, failure = await self._user_info(token, claims)
         name, verified = self._name(claims, more, failure)
         groups = (dict(more) | claims).get(settings.oidc_groups_claim)
-        named = tuple(map(str, groups if isinstance(groups, list) else [groups] if groups else []))
+        named = _parse_groups(groups)
         return SignOn(
             Account(name=name, subject=f"{issuer} {claims['sub']}", groups=named),
             verified,
             groups_known=groups is not None or not failure,
             note=failure or self._about_groups(claims, named),
+            refresh_token=_find_refresh_token(token, claims),
         )
+
+    async def renew(self, token: RefreshToken) -> Renewal:
+        """Ask the provider whether a person may still sign in, and for their groups. A failure is logged."""
+        if str(token.claims["iss"]).rstrip("/") != self._settings.oidc_issuer.rstrip("/"):
+            return Renewal(token)  # Another provider must not get it.
+        try:
+            answer = await self._client.fetch_access_token(grant_type="refresh_token", refresh_token=token.secret)
+            token = token.updated({"secret": answer.get("refresh_token") or token.secret})
+            return Renewal(token, await self._read_renewed_groups(answer, token.claims))
+        except _FAILURES as error:
+            if isinstance(error, AuthlibBaseError) and error.error == "invalid_grant":
+                return Renewal(None)
+            _log.warning("reason=<%s> | a sign-in could not be renewed at the provider", _cause(error))
+            return Renewal(token)
+
+    async def _read_renewed_groups(self, answer: _Claims, first_claims: _Claims) -> tuple[str, ...] | None:
+        """Return the groups after a refresh, or None if they are unknown. The answer need not have an ID token."""
+        if not self._settings.group_roles:
+            return ()
+        claims = await self._client.parse_refreshed_id_token(answer, first_claims)
+        more, failure = await self._user_info(answer, claims or first_claims)
+        groups = (dict(more) | dict(claims or {})).get(self._settings.oidc_groups_claim)
+        return None if groups is None and (failure or not (claims or more)) else _parse_groups(groups)
 
     async def _user_info(self, token: _Claims, claims: _Claims) -> tuple[_Claims, str]:
         """Fetch the claims from the UserInfo endpoint if the ID token lacks a required claim.
@@ -178,6 +221,25 @@ class OidcProvider:
         if isinstance(elsewhere := claims.get("_claim_names"), dict) and claim in elsewhere:
             return "they have too many groups for a token, so have the provider send only those of this application"
         return f"the provider sent no groups in the claim {claim}, so check IC_OIDC_SCOPES and IC_OIDC_GROUPS_CLAIM"
+
+
+def _parse_groups(claim: object) -> tuple[str, ...]:
+    if isinstance(claim, list):
+        return tuple(map(str, claim))
+    return (str(claim),) if claim else ()
+
+
+def _find_refresh_token(answer: _Claims, claims: _Claims) -> RefreshToken | None:
+    """Return the refresh token of a sign-in, unless it expires so soon that its refusal would mean nothing.
+
+    Without the scope offline_access, Keycloak's lasts for 30 minutes.
+    """
+    life_seconds = answer.get("refresh_expires_in")
+    is_brief = isinstance(life_seconds, int) and 0 < life_seconds < MAX_CONFIRMATION_AGE.total_seconds()
+    if is_brief or not answer.get("refresh_token"):
+        return None
+    repeated = {name: claims[name] for name in _REPEATED_CLAIMS if name in claims}
+    return RefreshToken.model_validate({"secret": answer["refresh_token"], "claims": repeated})
 
 
 @contextlib.contextmanager

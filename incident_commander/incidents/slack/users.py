@@ -37,7 +37,7 @@ class SlackUser:
     def rights(self) -> Rights:
         """The rights of their account. A listed user without an account is an approver."""
         if self.account is not None:
-            return self.account.rights
+            return self.account.confirmed_rights
         return Rights.everywhere(*ROLES["approver"]) if self.is_listed else Rights()
 
     @property
@@ -50,6 +50,8 @@ class SlackUser:
                 "your Slack user is not linked to an account. Ask an admin to open your entry on the People tab of "
                 f"the On call page, choose your account, and add {self.id} to your other names"
             )
+        if self.account.lapsed_rights.held:
+            return "your roles have lapsed. Sign in to Incident Commander to get them back"
         return "your account has no access any more"
 
     def require_role(self) -> None:

@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 from incident_commander.core.access.accounts import record_access_change
 from incident_commander.core.access.identity import build_accounts
+from incident_commander.core.access.rights import Rights
 from incident_commander.core.event import PAGER
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import Database, Unit
@@ -86,15 +87,17 @@ class PersonalChannels:
 
     def _for_paging(self, account: StoredAccount) -> PagingAccount:
         entries = () if account.revoked else self.entries(account.name)
+        rights = Rights.of(self._accounts.roles_of(account), self._accounts.teams)
         return PagingAccount(
             account.name,
-            self._accounts.rights_of(account),
+            rights,
             has_joined=account.has_joined,
             channel_state=(entries, self.templates) if entries else None,
             make_channels=partial(self._channels, account.name),
             addresses=dict(filter(None, map(self._address, entries))),
             is_revoked=account.revoked,
             revocations=account.revocations,
+            lapsed_rights=Rights(rights.held - self._accounts.rights_of(account).held),
         )
 
     def _address(self, entry: Entry) -> tuple[str, ContactAddress] | None:

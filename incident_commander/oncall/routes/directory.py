@@ -112,7 +112,8 @@ class PagingAccount:
     """What paging needs to know about an account.
 
     Attributes:
-        rights: What the account's roles allow.
+        rights: What the account's roles allow, including those that have lapsed until the next single sign-on.
+        lapsed_rights: Those of the rights that have lapsed. They decide who is paged, but allow no action.
         has_joined: Whether the person has accepted their invitation, and so can sign in.
         channel_state: A value that changes whenever the account's own channels change.
         make_channels: Creates new objects for those channels.
@@ -128,6 +129,12 @@ class PagingAccount:
     addresses: Mapping[str, ContactAddress] = field(default_factory=dict, compare=False)
     is_revoked: bool = False
     revocations: int = 0
+    lapsed_rights: Rights = field(default_factory=Rights)
+
+    @property
+    def confirmed_rights(self) -> Rights:
+        """The rights with which the person may act now."""
+        return Rights(self.rights.held - self.lapsed_rights.held)
 
 
 _NO_ACCOUNT = PagingAccount("", Rights())

@@ -5,6 +5,7 @@ import contextlib
 from collections.abc import AsyncIterator
 from functools import partial
 
+from incident_commander.core.access.rechecks import RECHECK_SECONDS, SignOnRechecks
 from incident_commander.core.configuration import watcher
 from incident_commander.core.store import upgrade_schema
 from incident_commander.incidents import expiry
@@ -183,6 +184,9 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         every(REQUEST_SECONDS, commander.operations.self_tests.advance),
         commander.scanner.run,
     ]
+    if settings.oidc_issuer or settings.proxy_user_header:
+        rechecks = SignOnRechecks(settings, commander.permission.identity.accounts)
+        jobs.append(create_periodic_job(RECHECK_SECONDS, rechecks.recheck))
     if settings.risk_scan_minutes:
         send = partial(risk_notices.send_notices, commander.database, commander.notifications, RiskRoutes())
         jobs.append(create_periodic_job(commander.scanner.look_seconds, send))

@@ -1,6 +1,7 @@
 // An OpenID Connect provider that follows the standard, so the claims of scopes are served only at UserInfo.
 // PUT /person sets the claims of whoever signs in next. Two keys of it make the provider behave as others do:
 // `id_token` has claims that the ID token gets too, and `userinfo` has a status and a body that replace that answer.
+// With `disabled`, the person no longer exists, and with `down`, the token endpoint fails.
 import { json } from "node:stream/consumers";
 import Provider from "oidc-provider";
 
@@ -10,12 +11,15 @@ let person;
 const provider = new Provider(`http://127.0.0.1:${port}`, {
   clients: [
     { ...client, client_id: "commander" },
+    { ...client, client_id: "renewing", grant_types: ["authorization_code", "refresh_token"] },
     { ...client, client_id: "signed", userinfo_signed_response_alg: "RS256" },
   ],
   claims: { email: ["email", "email_verified"], profile: ["groups"] },
   features: { devInteractions: { enabled: false }, jwtUserinfo: { enabled: true } },
   pkce: { required: () => true },
-  findAccount: (_, accountId) => ({ accountId, claims: () => person }),
+  issueRefreshToken: (_, client) => client.grantTypeAllowed("refresh_token"),
+  rotateRefreshToken: true,
+  findAccount: (_, accountId) => (person.disabled ? undefined : { accountId, claims: () => person }),
 });
 const { issue } = provider.IdToken.prototype;
 provider.IdToken.prototype.issue = function (options) {
@@ -24,6 +28,7 @@ provider.IdToken.prototype.issue = function (options) {
 };
 provider.use(async (context, next) => {
   if (context.path === "/person") return (context.body = person = await json(context.req));
+  if (context.path === "/token" && person.down) return (context.status = 503);
   if (context.path === "/me" && person.userinfo) {
     await next();
     [context.status, context.body] = person.userinfo;

@@ -1,9 +1,12 @@
 """Single sign-on at a provider on 127.0.0.1 that follows the standard strictly."""
 
+from datetime import UTC, datetime, timedelta
+
 import httpx
 import pytest
 from joserfc import jwk, jwt
 
+from incident_commander.core.access.rechecks import SignOnRechecks
 from tests import http_client
 
 from .provider import provider_for
@@ -59,10 +62,10 @@ async def test_groups_give_roles_and_the_name_stays_with_its_first_subject(team)
 
 
 async def test_only_a_verified_address_claims_an_invitation_and_none_a_password(team):
-    await team.invitation("grace@example.com", "admin")
+    await team.invitation("grace@example.com", "approver")
     assert await sign_on(team.visitor(), "1") == 403
     assert await sign_on(team.visitor(), "1", email_verified=True) == 204
-    await team.member("admin", "grace@example.com")
+    await team.member("approver", "grace@example.com")
     assert await sign_on(team.visitor(), "1", email_verified=True) == 403
 
 
@@ -138,3 +141,51 @@ async def test_a_wrong_client_secret_is_named(tmp_path, issuer):
 async def test_a_provider_that_does_not_answer_as_one_is_named(tmp_path, issuer):
     async with team_in(tmp_path, oidc_issuer=f"{issuer}/no-such-realm", **CLIENT) as team:
         assert "IC_OIDC_" in (await team.visitor().post("/api/session/oidc")).json()["error"]["remedy"]
+
+
+@pytest.fixture
+async def renewing(tmp_path, issuer):
+    async with team_in(tmp_path, oidc_issuer=issuer, **CLIENT | {"oidc_client_id": "renewing"}) as team:
+        yield team
+
+
+async def recheck_after(team, hours, **person):
+    """Make the last confirmation older, change Grace at the provider, and let the server ask about her."""
+    settings, accounts = team.commander.settings, team.commander.permission.identity.accounts
+    async with accounts.database.write() as unit:
+        (account,) = await unit.accounts.all()
+        await unit.accounts.put(account.updated({"confirmed_at": datetime.now(UTC) - timedelta(hours=hours)}))
+    async with httpx.AsyncClient(timeout=http_client.HUNG_AFTER_SECONDS) as browser:
+        await browser.put(f"{settings.oidc_issuer}/person", json={"sub": "1", "email": "grace@example.com"} | person)
+    await SignOnRechecks(settings, accounts).recheck()
+
+
+async def may_approve(client):
+    return "approve" in (await client.get("/api/session")).json()["rights"]
+
+
+async def test_a_refresh_token_keeps_the_groups_up_to_date_and_survives_an_outage(renewing):
+    client = renewing.visitor()
+    assert await sign_on(client, "1", groups=["sre"]) == 204
+    for hours, person, expected in (
+        (25, {"groups": ["sre"]}, True),
+        (2, {"down": True}, True),
+        (2, {"userinfo": [503, {}]}, True),
+        (25, {"down": True}, False),
+        (25, {"groups": ["sre"]}, True),
+        (2, {"groups": ["staff"]}, False),
+    ):
+        await recheck_after(renewing, hours, **person)
+        assert await may_approve(client) == expected, (hours, person)
+
+
+async def test_somebody_whom_the_provider_disables_loses_even_their_own_roles_until_they_sign_in(renewing):
+    await renewing.invitation("grace@example.com", "admin")
+    client = renewing.visitor()
+    assert await sign_on(client, "1", email_verified=True) == 204
+    token = (await client.post("/api/account/tokens", json={"label": "a script", "scopes": ["read"]})).json()["token"]
+    script = renewing.visitor(Authorization=f"Bearer {token}")
+    await recheck_after(renewing, 2, disabled=True)
+    assert (await name_of(client), (await script.get("/api/session")).status_code) == ("", 401)
+    assert await sign_on(client, "1", email_verified=True) == 204
+    assert await name_of(script) == "grace@example.com"

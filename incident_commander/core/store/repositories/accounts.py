@@ -20,6 +20,8 @@ class Account(Value):
         roles: The roles that an admin assigned. The identity provider's `groups` may grant more.
         subject: The person's identifier at the identity provider. It is empty for an account with a password.
         past_revocations: How often the person has got their access back after a revocation.
+        confirmed_at: When the identity provider or the proxy last confirmed the person and their groups.
+        is_suspended: Whether the identity provider has refused to renew the person's last sign-in.
     """
 
     name: str
@@ -29,6 +31,8 @@ class Account(Value):
     password_hash: str = Field(default="", repr=False)
     revoked: bool = False
     past_revocations: int = 0
+    confirmed_at: UtcDatetime | None = None
+    is_suspended: bool = False
 
     @property
     def has_joined(self) -> bool:

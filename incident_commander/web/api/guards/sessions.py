@@ -160,7 +160,10 @@ def build_sessions_router(identity: Identity) -> JsonBodyRouter:
         person = await _require_provider(provider).finish(asked.code, asked.state, request.cookies.get(cookie, ""))
         try:
             account = await identity.accounts.admit(
-                person.account, verified=person.verified, groups_known=person.groups_known
+                person.account,
+                verified=person.verified,
+                groups_known=person.groups_known,
+                refresh_token=person.refresh_token,
             )
         except Forbidden as error:
             raise Forbidden("; ".join(filter(None, (str(error), person.note)))) from error
