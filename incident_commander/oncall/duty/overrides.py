@@ -173,6 +173,8 @@ def _effects_of_adding(before: Routing, override: Override, now: datetime) -> tu
         *comparison.describe_voided_overrides(),
         *comparison.describe_absent_on_call(),
     ]
+    if override.person in before.directory.revoked:
+        warnings.append(f"The access of {override.person} was revoked, so pages skip them.")
     absences = before.on_call.away_of(override.person)
     if any(each.covers and each.overlaps(override.starts_at, override.ends_at) for each in absences):
         warnings.append(f"{override.person} is away in that period, so the shifts may go to whoever covers for them.")

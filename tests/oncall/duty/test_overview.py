@@ -134,6 +134,7 @@ async def test_a_revoked_person_is_marked_wherever_they_are_scheduled(team: Team
     assert "On Call - ana (revoked) - shop" in (await team.operator.get("/api/on-call/calendar.ics")).text
     page = await read_page(team.commander.operations, Operator("Ada", ""), "", {})
     assert "ana (revoked)" in [bar.turn.who for bar in page["schedules"][0].shifts]
+    assert "The access of ana was revoked, so pages skip them." in (await add(team.operator, person="ana")).text
 
 
 async def test_an_overrides_reason_is_shown_only_to_those_who_may_add_one(team: Team) -> None:

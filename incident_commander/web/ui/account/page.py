@@ -150,7 +150,7 @@ def _people() -> rx.Component:
             _roles(),
             render_checkbox(
                 "Reset the account if it exists. This ends its password, sessions, tokens and push devices.",
-                name="reset",
+                name="resets",  # A field called reset would hide the form's own method.
                 wide=True,
             ),
             _confirmation("invite"),

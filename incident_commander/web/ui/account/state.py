@@ -96,7 +96,7 @@ class AccountState(OperatorState):
     @handle_form(CONTROL, refresh_on_success)
     async def invite(self, operations: Operations, by: str, form: Form) -> str:
         _require_fresh_for_admin(form["roles"])
-        resets = bool(form["reset"])
+        resets = bool(form["resets"])
         loss = await _confirmed_loss(self, form, "invite") if resets else ChannelLoss()
         secret = await _get_accounts().invite(form["name"], form["roles"], by, resets=resets)
         link = build_account_url(get_access_service().identity.settings, secret)

@@ -77,6 +77,7 @@ def render_channels_part() -> rx.Component:
             render_command(SetupState.origin, "/api/slack/events", label="Events URL for Slack"),
             rx.el.p("Add this to ", rx.el.code(".env"), " and restart the server."),
             render_command(_SLACK, label="Variables for Slack"),
+            rx.el.p("Then add each person's Slack member ID to their other names on the On call page."),
         ),
     )
 
