@@ -277,6 +277,15 @@ class Accounts:
             await record_access_change(unit, name, name, "token created", f"{label}: {', '.join(scopes)}")
             return await issue_credential(unit, "token", name, timedelta(days), label=label, scopes=scopes)
 
+    async def may_send_alerts(self, token: str) -> bool:
+        """Return whether an API token administers. A lapsed role counts, or the provider's outage would stop pages."""
+        async with self.database.read() as unit:
+            found = await unit.accounts.credential(hash_token(token), datetime.now(UTC))
+            if found is None or found.kind != "token" or "administer" not in found.scopes:
+                return False
+            owner = await unit.accounts.get(found.name)
+        return owner is not None and not owner.is_suspended and bool(self._list_admins([owner]))
+
     async def end(self, name: str, credential_id: str) -> None:
         """Revoke a token or session that belongs to the account `name`."""
         async with self.database.write() as unit:

@@ -101,8 +101,7 @@ class Identity:
         """Return whether a sender's Authorization header has the operator token, or an API token that administers."""
         token = request.headers.get("authorization", "").partition(" ")[2].strip()
         if token.startswith(PREFIXES["token"]):
-            person = await self._by_secret(token, "token")
-            return person is not None and person.rights.has("administer")
+            return await self.accounts.may_send_alerts(token)
         try:
             return bool(token) and self.operator_token.is_sent_by_operator(token, find_client_address(request))
         except TokenUnusable as error:  # A sender that needs no token must not be refused because of this.

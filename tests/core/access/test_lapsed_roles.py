@@ -9,6 +9,7 @@ from incident_commander.core.access.rechecks import SignOnRechecks
 from incident_commander.core.store.repositories.accounts import Account
 from incident_commander.incidents.slack.users import SlackUser
 from incident_commander.oncall.decisions.fallback import list_admin_recipients
+from tests.web.api.served import webhook
 
 from .team import URL, name_of, team_in
 
@@ -42,6 +43,17 @@ async def test_a_token_stops_a_day_after_the_last_visit_through_the_proxy(team):
         refused = await script.get("/api/session")
         assert (refused.status_code, "have lapsed" in refused.text) == (401, True)
         assert await name_of(team.grace) == await name_of(script) == "grace"
+
+
+async def test_an_admins_token_still_sends_alerts_after_the_role_has_lapsed(tmp_path):
+    async with team_in(tmp_path, alert_access="secret", **PROXY) as team:
+        asked = {"label": "a sender", "scopes": ["administer"]}
+        created = await team.visitor(User="grace", Groups="sre").post("/api/account/tokens", json=asked)
+        sender = team.visitor(Authorization=f"Bearer {created.json()['token']}")
+        with later(25):
+            alert = webhook({"alertname": "Down", "severity": "critical"})
+            assert (await sender.post("/api/alerts/alertmanager", json=alert)).is_success
+            assert (await team.visitor().post("/api/alerts/alertmanager", json=alert)).status_code == 401
 
 
 async def test_a_session_keeps_only_the_roles_that_an_admin_gave(team):
