@@ -362,7 +362,7 @@ class FollowUp:
 
 async def note_missing_postmortems(database: Database) -> None:
     """Store which incidents still need a postmortem, so that a start checks only those and the ones that end later."""
-    async with database.read() as unit:
+    async with database.read(slow=True) as unit:
         sequence = await unit.ledger.last_of_kinds(("incident.status_changed",))
         if not await unit.backlog.has_unnoted_changes(sequence):
             return

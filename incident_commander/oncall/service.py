@@ -119,6 +119,7 @@ class Notifications:
                     await asyncio.sleep(RESTART_SECONDS)
         finally:
             self._running_since = None
+            self._database.forget_held_pages()
 
     async def _run(self) -> None:
         async with asyncio.TaskGroup() as tasks:
@@ -214,6 +215,11 @@ class Notifications:
         admins = select_step_rules(list_admin_recipients(self.routing))
         await self._notice(unit, subject, body, "critical", list_first_channels(admins))
 
+    async def reassure_admins(self, unit: Unit, subject: str, body: str) -> None:
+        """Queue a non-paging message for the channels that `warn_admins` notifies, in the caller's transaction."""
+        admins = list_first_channels(select_step_rules(list_admin_recipients(self.routing)))
+        await self._inform(unit, self._list_notice_channels("critical", admins), subject, body, "medium")
+
     async def inform_admins(self, unit: Unit, subject: str, body: str, left_out: str) -> None:
         """Queue a non-paging message for the admins and for the channels that get every notification.
 
@@ -224,19 +230,22 @@ class Notifications:
         await self._inform(unit, (*admins, *self.routing.always), subject, body, "low")
 
     async def _notice(self, unit: Unit, subject: str, body: str, severity: Severity, also: Iterable[str] = ()) -> None:
-        """Queue a message for the route of an alert without a service, or for all routes if that one is muted."""
+        now, channels = self._database.now(), self._list_notice_channels(severity, also)
+        notification = build_installation_notice(f"{severity.upper()}: {subject}", body, severity, channels, now)
+        if channels:
+            await unit.outbox.add(notification)
+        else:
+            record_published_update(unit, notification, now)
+
+    def _list_notice_channels(self, severity: Severity, also: Iterable[str]) -> tuple[str, ...]:
+        """Return the channels of the route of an alert without a service, or of all routes if that one is muted."""
         now, routing = self._database.now(), self.routing
         channels = routing.recipients(RouteCriteria(severity), now).first
         if severity in URGENT and set(channels) <= set(routing.always) and routing.file is not None:
             routes = (each for each in routing.file.routes if severity in (each.severities or (severity,)))
             first = (each for route in routes for each in routing.chain(route, now).steps[0])
             channels = tuple(dict.fromkeys((*list_first_channels(first), *channels)))
-        channels = tuple(dict.fromkeys((*channels, *also)))
-        notification = build_installation_notice(f"{severity.upper()}: {subject}", body, severity, channels, now)
-        if channels:
-            await unit.outbox.add(notification)
-        else:
-            record_published_update(unit, notification, now)
+        return tuple(dict.fromkeys((*channels, *also)))
 
     async def report(self, unit: Unit, subject: str, body: str) -> bool:
         """Queue a report for the channels that receive low-severity notifications, in the caller's transaction.

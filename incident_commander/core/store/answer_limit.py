@@ -26,18 +26,18 @@ _log = logging.getLogger(__name__)
 class LimitedConnection(AsyncConnection):
     """A connection that fails like a lost connection if a statement gets no answer in time."""
 
-    _answer_seconds = PING_SECONDS
+    answer_seconds = PING_SECONDS
 
     @classmethod
     async def open(cls, answer_seconds: float, *args: Any, **options: Any) -> Self:  # noqa: ANN401 - the driver's
         """Connect like `connect`, with a time limit for each statement."""
         connection = await cls.connect(*args, **options)
-        connection._answer_seconds = answer_seconds
+        connection.answer_seconds = answer_seconds
         return connection
 
     async def wait[T](self, gen: PQGen[T], *args: Any, **options: Any) -> T:  # noqa: ANN401 - the driver's
         """Wait for the server. The driver does all its waiting in this method."""
-        seconds = PING_SECONDS if self.autocommit else self._answer_seconds  # only the pool's test uses autocommit
+        seconds = PING_SECONDS if self.autocommit else self.answer_seconds  # only the pool's test uses autocommit
         return await self._limit(super().wait(gen, *args, **options), seconds)
 
     async def rollback(self) -> None:

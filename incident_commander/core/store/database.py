@@ -27,6 +27,7 @@ from ..base import IncidentId, get_utc_now
 from ..utilities.activity import Activity
 from .data_version import read_data_version, refuse_newer_version
 from .dialect import (
+    SLOW,
     WRITES,
     DatabaseUnusable,
     build_unusable_database_error,
@@ -67,8 +68,9 @@ from .tables import DemoRunRow, EventRow
 from .upkeep.archive import Archive
 from .upkeep.change_mark import MIN_MARKS_APART_SECONDS, ReadMark, mark_change, open_change_mark
 from .upkeep.earlier_secrets import EarlierSecrets
-from .upkeep.outage import is_outage, lacks_schema
-from .url import SLOW_ANSWER_SECONDS, find_sqlite_file
+from .upkeep.held_pages import UnstoredPages
+from .upkeep.outage import is_outage, is_refused_write, lacks_schema
+from .url import find_sqlite_file
 from .values import Values
 from .write_lock import WriteLock
 
@@ -76,6 +78,9 @@ _READINESS = ValueKey("readiness", dict[str, str])
 
 MAX_SQLITE_READERS = 12
 """The connections for ordinary reading on SQLite, which has no limit that the workers must share."""
+
+HOLD_SECONDS = 10.0
+"""How long paging works from memory after a refused write. A nearly full disk accepts only some writes."""
 
 Listener = Callable[[frozenset[IncidentId]], None]
 _log = logging.getLogger(__name__)
@@ -160,6 +165,14 @@ class Unit:
         """Return whether a worker of a version up to `newest` uses the database. It rejects fields that it lacks."""
         return await has_earlier_worker(self._session, newest)
 
+    async def store_held_pages(self, held: UnstoredPages) -> None:
+        """Store what paging has kept in memory while the database refused writes."""
+        await self.outbox.store_held(held)
+        for incident in held.incidents.values():
+            await self.incidents.update(incident)
+        await self.ledger.append_all(held.events)
+        await self.flush()
+
     async def flush(self) -> None:
         """Write the pending incidents and alerts, and the grouping data about them."""
         await self.incidents.flush()
@@ -204,6 +217,7 @@ class Database:
     Attributes:
         activity: Whether this process is idle. Each change that subscribers are notified of wakes it.
         failed_at: When a write last failed because of an outage, on the monotonic clock.
+        refused_at: When that was because the database was full or read-only.
         committed_at: When a write last succeeded, on the monotonic clock.
     """
 
@@ -212,12 +226,13 @@ class Database:
         self._url = url
         self._key_source = ledger_key
         self.activity = Activity()
-        self.failed_at = self.committed_at = self._marked_at = -math.inf
+        self.failed_at = self.refused_at = self.committed_at = self._marked_at = -math.inf
         self._announced = self._demo_runs = 0
         self._engines: _Engines | None = None
         self._key: LedgerKey | None = None
         self._writing = WriteLock()
         self._resumable: Unit | None = None
+        self._held: UnstoredPages | None = None
         self._listeners: list[Listener] = []
 
     async def open(self, *, accept_newer_data: bool = False) -> None:
@@ -236,7 +251,7 @@ class Database:
         readers = MAX_SQLITE_READERS if self.file else MAX_READERS
         engines = _Engines(
             create_database_engine(self._url, 1, writes=True),
-            create_database_engine(self._url, readers, SLOW_ANSWER_SECONDS, shrinks=True),
+            create_database_engine(self._url, readers, shrinks=True),
             create_database_engine(self._url, MAX_URGENT_READERS),
         )
         try:
@@ -291,16 +306,18 @@ class Database:
                 kept = (await session.connection(execution_options={WRITES: True})).info
                 session.info[IndexedWords] = kept.pop(IndexedWords, None) or IndexedWords()
                 unit = await last.resumed() if last else Unit(session, key, self.now)
+                if self._held is not None:
+                    await unit.store_held_pages(self._held)
                 yield unit
                 await unit.flush()
                 await unit.ledger.sign_head()
                 await self._commit(unit, session)
                 kept[IndexedWords] = session.info[IndexedWords]
             except BaseException as error:
-                if is_outage(error):
-                    self.failed_at = time.monotonic()
+                self._note_failure(error)
                 await asyncio.shield(session.close())
                 raise
+            self._held = None
             self._resumable = earlier if earlier and not after and earlier.outlasts(unit) else unit
             touched = unit.touched
             self.committed_at = time.monotonic()
@@ -309,18 +326,64 @@ class Database:
         self._tell(touched)
 
     @asynccontextmanager
-    async def read(self, *, urgent: bool = False) -> AsyncIterator[Unit]:
+    async def write_pages(self, *, urgent: bool = True) -> AsyncIterator[Unit]:
+        """Open a transaction like `write`, which goes on working while the database refuses writes.
+
+        Its changes to the outbox and its queued events are then held in memory, until any write of this process
+        succeeds. The block must change nothing else if `unit.outbox.held` is set.
+        """
+        if not self.refuses_writes:
+            async with self.write(urgent=urgent) as unit:
+                yield unit
+            return
+        engines, key = self._opened()
+        async with self._writing.held(urgent=urgent):
+            held = self._held.copy() if self._held else UnstoredPages()
+            async with AsyncSession(engines.urgent_reading, info={UnstoredPages: held}) as session:
+                unit = Unit(session, key, self.now)
+                yield unit
+                held.events += unit.ledger.take_queued()
+            self._held = None if held.is_empty else held
+        self._tell(frozenset())
+
+    @property
+    def refuses_writes(self) -> bool:
+        """Whether a write has just failed because the database is full or read-only."""
+        return time.monotonic() - self.refused_at < HOLD_SECONDS
+
+    @property
+    def holds_pages(self) -> bool:
+        """Whether `write_pages` has changes that are not stored yet."""
+        return self._held is not None
+
+    def forget_held_pages(self) -> None:
+        """Discard those changes, because another worker may page from now on."""
+        self._held = None
+
+    async def is_replica(self) -> bool:
+        """Return whether the database is a PostgreSQL standby, as it can be after a failover."""
+        if self.file:
+            return False
+        async with AsyncSession(self._opened()[0].urgent_reading) as session:
+            return bool(await session.scalar(select(func.pg_is_in_recovery())))
+
+    @asynccontextmanager
+    async def read(self, *, urgent: bool = False, slow: bool = False) -> AsyncIterator[Unit]:
         """Open a consistent snapshot for reading. Any changes are discarded.
 
         Do not open another snapshot inside the block. There are few connections, so such readers could deadlock.
 
         Args:
             urgent: Whether to use one of the few connections that are reserved for pages. Keep such a block short.
+            slow: Whether a statement may take minutes, because it reads the whole history. Otherwise, it fails after
+                `ANSWER_SECONDS` on PostgreSQL, so that nobody waits long for a connection that is dead.
         """
         engines, key = self._opened()
-        async with AsyncSession(
-            engines.urgent_reading if urgent else engines.reading, expire_on_commit=False, info={READ_ONLY: True}
-        ) as session:
+        engine = engines.urgent_reading if urgent else engines.reading
+        if slow:
+            engine = engine.execution_options(**{SLOW: True})
+        info = {READ_ONLY: True, UnstoredPages: self._held}
+        async with AsyncSession(engine, expire_on_commit=False, info=info) as session:
             yield Unit(session, key)
 
     @property
@@ -350,16 +413,21 @@ class Database:
         engines, key = self._opened()
         written: ValueKey[Any] = name or _READINESS
         async with self._writing.held(urgent=True), AsyncSession(engines.writing) as session:
-            await session.connection(execution_options={WRITES: True})
-            unit = Unit(session, key)
-            await unit.ledger.signed_head()
-            await unit.values.put(written, value or {"probe": secrets.token_hex(8)})
-            await session.commit()
+            try:
+                await session.connection(execution_options={WRITES: True})
+                unit = Unit(session, key)
+                await unit.ledger.signed_head()
+                await unit.values.put(written, value or {"probe": secrets.token_hex(8)})
+                await session.commit()
+            except Exception as error:
+                if is_refused_write(error):
+                    self._note_failure(error)
+                raise
             self.committed_at = time.monotonic()
 
     async def verify_ledger(self) -> LedgerReport:
         """Verify the whole ledger in this process. That blocks the event loop, so a server uses `LedgerVerifier`."""
-        async with self.read() as unit:
+        async with self.read(slow=True) as unit:
             return await unit.ledger.verify()
 
     async def require_own_key(self) -> None:
@@ -403,6 +471,12 @@ class Database:
         if self._engines is None or self._key is None:
             raise DatabaseClosed("the database is not open; call open() first")
         return self._engines, self._key
+
+    def _note_failure(self, error: BaseException) -> None:
+        if is_outage(error):
+            self.failed_at = time.monotonic()
+        if is_refused_write(error):
+            self.refused_at = time.monotonic()
 
     async def _commit(self, unit: Unit, session: AsyncSession) -> None:
         """Commit in a way that other processes notice, and return the connection."""

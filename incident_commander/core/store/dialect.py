@@ -36,8 +36,10 @@ from sqlalchemy.pool import ConnectionPoolEntry, NullPool
 from ..files.ownership import explain_wrong_owner
 from .pools import AsyncShrinkingPool
 from .sqlite import DriverConnection, begin_write_transaction, close_threads, insert_rows
+from .upkeep.disk_reserve import hold_open_on_full_disk, keep_log_on_full_disk
 from .url import (
     ANSWER_SECONDS,
+    SLOW_ANSWER_SECONDS,
     build_async_database_url,
     build_blocking_database_url,
     describe_database_url,
@@ -46,6 +48,9 @@ from .url import (
 
 WRITES = "incident_commander_writes"
 """The execution option that marks a connection's transaction as a write."""
+
+SLOW = "incident_commander_slow"
+"""The execution option that gives the statements of a transaction `SLOW_ANSWER_SECONDS`."""
 
 BUSY_TIMEOUT_MS = 8_000
 """How long a writer waits for another process's transaction.
@@ -90,7 +95,8 @@ def create_database_engine(
     """Create an engine whose transactions are read-only or, with the WRITES option, serialised writes.
 
     It opens up to `connections` connections on demand. On PostgreSQL, a statement fails if it gets no answer within
-    `answer_seconds`, and `shrinks` closes idle connections. `writes` tunes SQLite's connections for writing.
+    `answer_seconds`, unless it has the SLOW option, and `shrinks` closes idle connections. `writes` tunes SQLite's
+    connections for writing.
 
     Raises:
         UnsupportedDatabase: The URL is for neither SQLite nor PostgreSQL.
@@ -108,6 +114,7 @@ def create_database_engine(
         )
         event.listen(engine.sync_engine, "connect", partial(_prepare_sqlite, _SQLITE_WRITER if writes else ()))
         event.listen(engine.sync_engine, "begin", _begin_sqlite)
+        _survive_full_disk(engine.sync_engine)
         event.listen(engine.sync_engine, "engine_disposed", close_threads)
         return engine
     from .answer_limit import LimitedConnection  # PostgreSQL's driver loads slowly
@@ -125,6 +132,13 @@ def create_database_engine(
     event.listen(
         engine.sync_engine, "connect", partial(_prepare_postgresql, _PG_KEEPALIVES | _PG_TIMEOUTS), insert=True
     )
+
+    def choose_answer_limit(connection: Connection) -> None:
+        if isinstance(driver := connection.connection.driver_connection, LimitedConnection):
+            is_slow = connection.get_execution_options().get(SLOW, False)
+            driver.answer_seconds = SLOW_ANSWER_SECONDS if is_slow else answer_seconds
+
+    event.listen(engine.sync_engine, "begin", choose_answer_limit)
     event.listen(engine.sync_engine, "begin", _begin_postgresql)
     return engine
 
@@ -138,6 +152,7 @@ def create_migration_engine(url: str) -> Engine:
     parsed = build_blocking_database_url(url)
     if parsed.get_backend_name() == "sqlite":
         engine = create_engine(parsed, poolclass=NullPool)
+        _survive_full_disk(engine)
         event.listen(engine, "connect", _prepare_sqlite_migration)
         event.listen(engine, "begin", lambda connection: connection.exec_driver_sql("BEGIN IMMEDIATE"))
         return engine
@@ -153,6 +168,7 @@ def open_database_snapshot(url: str) -> Iterator[Connection]:
     parsed = build_blocking_database_url(url)
     engine = create_engine(parsed, poolclass=NullPool)
     if parsed.get_backend_name() == "sqlite":
+        _survive_full_disk(engine)
         event.listen(engine, "begin", _begin_sqlite)
     else:
         event.listen(engine, "connect", partial(_prepare_postgresql, _PG_KEEPALIVES), insert=True)
@@ -264,6 +280,12 @@ def _prepare_sqlite(pragmas: Sequence[str], connection: sqlite3.Connection, _rec
     ):
         cursor.execute(f"PRAGMA {pragma}")
     cursor.close()
+
+
+def _survive_full_disk(engine: Engine) -> None:
+    file = Path(engine.url.database or "")
+    hold_open_on_full_disk(file)
+    event.listen(engine, "close", lambda connection, _record: keep_log_on_full_disk(file, connection))
 
 
 def _prepare_sqlite_migration(connection: sqlite3.Connection, _record: object) -> None:

@@ -192,6 +192,11 @@ class Ledger:
         self._queued.append(event if "alert" in event.payload else _mask(event, self._key))
         self._touch(event.incident_id)
 
+    def take_queued(self) -> list[NewEvent]:
+        """Return the queued events, which this transaction then does not append."""
+        queued, self._queued = self._queued, []
+        return queued
+
     async def flush(self) -> None:
         if self._queued:
             await self._append(self._queued, _SAME)

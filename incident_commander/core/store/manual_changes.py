@@ -70,17 +70,19 @@ async def record_manual_change(
     """
     if kind in _UNKNOWN_TO_0_6 and await unit.has_earlier_worker("0.6"):
         raise NotPossible("a worker of version 0.6 is still running; try again when the upgrade has finished")
-    await unit.ledger.append(
-        NewEvent(
-            key=f"{incident_id}/{kind}/{secrets.token_hex(8)}{key_suffix}",
-            incident_id=incident_id,
-            kind=kind,
-            actor=by,
-            clock="simulated" if simulated_at else "wall",
-            occurred_at=simulated_at or datetime.now(UTC),
-            payload=payload,
-        )
+    event = NewEvent(
+        key=f"{incident_id}/{kind}/{secrets.token_hex(8)}{key_suffix}",
+        incident_id=incident_id,
+        kind=kind,
+        actor=by,
+        clock="simulated" if simulated_at else "wall",
+        occurred_at=simulated_at or datetime.now(UTC),
+        payload=payload,
     )
+    if unit.outbox.held:  # The database refuses writes, and `write_pages` keeps the queued events.
+        unit.ledger.queue(event)
+    else:
+        await unit.ledger.append(event)
 
 
 async def record_manual_reopening(

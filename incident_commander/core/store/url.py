@@ -27,7 +27,7 @@ With these, a connection whose peer has vanished fails after about 10 seconds. L
 """
 
 ANSWER_SECONDS, SLOW_ANSWER_SECONDS = 30.0, 300.0
-"""How long PostgreSQL may take to answer a statement. The longer limit is for searches, reports and similar reads."""
+"""How long PostgreSQL may take to answer a statement. The longer limit is only for reads of the whole history."""
 
 
 class UnsupportedDatabase(Exception):

@@ -42,7 +42,7 @@ async def build_knowledge_articles(
         since: If it is given, incidents that ended earlier get no article.
     """
     found: list[KnowledgeArticle] = []
-    async with database.read() as unit:
+    async with database.read(slow=True) as unit:
         incidents = await unit.incidents.all()
         corrected, forgotten = await read_memory_corrections(unit, [incident.id for incident in incidents])
         for incident in incidents:

@@ -31,7 +31,7 @@ async def queue_acknowledgement(database: Database, incident_id: IncidentId, pag
     async with database.read() as unit:
         if await _due(unit, incident_id, pagers) is None:
             return False
-    async with database.write() as unit:
+    async with database.write_pages(urgent=False) as unit:
         if due := await _due(unit, incident_id, pagers):
             notification, known = due
             await unit.outbox.add(notification)

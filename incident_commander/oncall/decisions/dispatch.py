@@ -262,16 +262,24 @@ async def store_dispatches(unit: Unit, dispatches: Sequence[Dispatch], now: date
             outdated.append(dispatch.incident.id)
             continue
         await _adapt_to_earlier_workers(unit, dispatch)
-        await _change_incident(unit, incident, dispatch, now)
-        await store_last_turns(unit, dispatch.paging.taken_turns)
+        if not unit.outbox.held:  # Otherwise, the watcher evaluates the incident again once it can be changed.
+            await _change_incident(unit, incident, dispatch, now)
+            await store_last_turns(unit, dispatch.paging.taken_turns)
+        elif dispatch.paging.reopens:  # A closed incident pages nobody, so this change cannot wait.
+            unit.outbox.held.incidents[incident.id] = await _reopen(unit, incident)
+            outdated.append(incident.id)
         if dispatch.known is not None and dispatch.known != known:
             await unit.outbox.remember(incident.id, dispatch.known)
-        for notification in dispatch.notifications:
-            if notification.deliveries:
-                await unit.outbox.add(notification)
-            else:
-                record_published_update(unit, notification, now)
+        await _queue_messages(unit, dispatch.notifications, now)
     return outdated
+
+
+async def _queue_messages(unit: Unit, notifications: Sequence[Notification], now: datetime) -> None:
+    for notification in notifications:
+        if notification.deliveries:
+            await unit.outbox.add(notification)
+        else:
+            record_published_update(unit, notification, now)
 
 
 async def _adapt_to_earlier_workers(unit: Unit, dispatch: Dispatch) -> None:

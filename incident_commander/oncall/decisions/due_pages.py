@@ -164,9 +164,11 @@ def _page_responders(
             plan.wait_until(progress.next_at)
             escalations[key] = plan.queue(key, running, progress.owed, condition, 1, "responder")
             continue
-        escalations[key] = running.updated({"pages": (), "earlier_channels": running.channels})
-        if request.state == "waiting":
+        if request.state == "waiting":  # Its pages stay until its end is recorded, or it would start again.
+            escalations[key] = running
             plan.unanswered_requests.append(request.id)
+        else:
+            escalations[key] = running.updated({"pages": (), "earlier_channels": running.channels})
     plan.unanswered_channels |= plan.waiting_responder_channels
     plan.paged = plan.paged.updated({"escalations": escalations})
 

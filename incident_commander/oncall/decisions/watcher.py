@@ -15,6 +15,7 @@ from incident_commander.core.oncall.notification import NotifiedState
 from incident_commander.core.oncall.trial_mode import TrialMode
 from incident_commander.core.store import Database, Unit, is_unavailable
 from incident_commander.core.store.repositories.trial_mode import load_active_trial_mode
+from incident_commander.core.store.upkeep.outage import is_refused_write
 from incident_commander.core.utilities.activity import wait_for_event
 
 from ..routes.routing import Routing
@@ -189,7 +190,8 @@ class Watcher:
             self._severities |= await unit.paging.find_unsettled(RECENT_INCIDENTS)
             self._mark(self._severities, now)
         self._trial_mode = await load_active_trial_mode(unit, now)
-        conditions = self._routing.state_at(now), self._histories.silences(now), self._trial_mode
+        refuses_writes = self._database.refuses_writes
+        conditions = self._routing.state_at(now), self._histories.silences(now), self._trial_mode, refuses_writes
         if conditions != self._conditions or (self._now is not None and now < self._now):
             self._mark(self._histories.list_incidents(), now)
         self._conditions, self._now = conditions, now
@@ -277,25 +279,32 @@ class Watcher:
         """Store the dispatches in one transaction. If that fails, store each in a separate transaction."""
         if not dispatches:
             return
+        was_refusing = self._database.refuses_writes
         try:
-            async with self._database.write(
+            async with self._database.write_pages(
                 urgent=any(self._is_urgent(dispatch.incident.id) for dispatch in dispatches)
             ) as unit:
                 outdated = await store_dispatches(unit, dispatches, now)
                 stored = [dispatch for dispatch in dispatches if dispatch.incident.id not in outdated]
                 announced = await self._emergency.announce(unit, stored, now)
         except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
-            if len(dispatches) == 1 or is_unavailable(error):
-                for dispatch in dispatches:
-                    self._failed(dispatch.incident.id, error, now)
+            if is_refused_write(error) and not was_refusing:
+                await self._apply(dispatches, now)  # This time, they are held in memory.
             else:
-                for dispatch in dispatches:
-                    await self._apply([dispatch], now)
+                await self._apply_separately(dispatches, error, now)
             return
         self._mark(outdated, now)
         self._emergency.note_fallbacks(stored)
         if announced or any(dispatch.notifications for dispatch in dispatches):
             self._queued()
+
+    async def _apply_separately(self, dispatches: list[Dispatch], error: Exception, now: datetime) -> None:
+        """Store each dispatch alone, unless that cannot help with the error that storing them together has raised."""
+        for dispatch in dispatches:
+            if len(dispatches) == 1 or is_unavailable(error):
+                self._failed(dispatch.incident.id, error, now)
+            else:
+                await self._apply([dispatch], now)
 
     def _failed(self, incident_id: IncidentId, error: Exception, now: datetime) -> None:
         log.error("incident=<%s> | deciding whom to notify failed, trying again", incident_id, exc_info=error)

@@ -20,10 +20,13 @@ class OutboxBacklog:
     def __init__(self) -> None:
         self._messages: dict[int, Notification] = {}
         self._reread_at = 0.0
+        self._had_held = False
 
     async def read(self, unit: Unit, changed: Collection[IncidentId]) -> dict[str, Waiting]:
         """Return the messages that wait for each channel. Read only new messages and those of the changed incidents."""
-        if time.monotonic() >= self._reread_at:
+        # Messages that were held in memory get other numbers when they are stored.
+        had_held, self._had_held = self._had_held, unit.outbox.held is not None
+        if had_held or self._had_held or time.monotonic() >= self._reread_at:
             self._messages, self._reread_at = await unit.outbox.waiting(), time.monotonic() + REREAD_SECONDS
         else:
             kept = {number: each for number, each in self._messages.items() if each.incident_id not in changed}

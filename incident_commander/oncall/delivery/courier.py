@@ -183,7 +183,7 @@ class Courier:
 
     async def _withdraw_held(self, now: datetime) -> None:
         self._backlog = OutboxBacklog()
-        async with self._database.write(urgent=True) as unit:
+        async with self._database.write_pages() as unit:
             changed = await withdraw_held_messages(unit, self._routing.channels, now)
         self._paged(changed)
 
@@ -281,7 +281,7 @@ class Courier:
         async with self._database.read(urgent=True) as unit:
             revised = await update_delayed_messages(unit, delayed, channel)
         if needless := {number: entry for number, entry in delayed.items() if number not in revised}:
-            async with self._database.write(urgent=True) as unit:
+            async with self._database.write_pages() as unit:
                 postponed = await select_postponed_all_clears(unit, needless, batch)
                 dropped = {number: entry for number, entry in needless.items() if number not in postponed}
                 await withdraw_needless_messages(unit, dropped, channel.name, now)
@@ -297,18 +297,21 @@ class Courier:
         began_at: datetime | None,
         message: Message | None = None,
     ) -> None:
-        now, newest = self._database.now(), max(batch)
+        now = self._database.now()
 
         async def record() -> set[IncidentId]:
-            async with self._database.write(urgent=any(each.urgent for each in batch.values())) as unit:
-                paged = await record_attempt(unit, channel, batch, failure, began_at, now)
+            async with self._database.write_pages(urgent=any(each.urgent for each in batch.values())) as unit:
+                sent = await unit.outbox.renumber(batch, channel.name)
+                newest = max(sent)
+                paged = await record_attempt(unit, channel, sent, failure, began_at, now)
                 if began_at is None or message is None:  # the channel is paused, so no request was made
                     return paged
-                await note_result(unit, channel, failure, now)
-                await self._phone_health.note_attempt(unit, channel, message, failure, began_at)
+                if not unit.outbox.held:
+                    await note_result(unit, channel, failure, now)
+                    await self._phone_health.note_attempt(unit, channel, message, failure, began_at)
                 if not failure and channel.repeats(message):
-                    await note_repeating(unit, channel, batch[newest].incident_id, newest)
-                    paged.add(batch[newest].incident_id)
+                    await note_repeating(unit, channel, sent[newest].incident_id, newest)
+                    paged.add(sent[newest].incident_id)
                 return paged
 
         self._paged(await retry_during_outage(record))
@@ -326,7 +329,7 @@ class Courier:
         message about a self-test.
         """
         channels, paged = self._routing.channels, set[IncidentId]()
-        async with self._database.write(urgent=True) as unit:
+        async with self._database.write_pages() as unit:
             for number, notification in (await unit.outbox.waiting()).items():
                 gone = [each for each in notification.deliveries if each.channel not in channels]
                 if not gone:

@@ -29,7 +29,7 @@ from incident_commander.telemetry.log_parsing.helpers import use_log_processes
 from incident_commander.web.setup.self_test.service import REQUEST_SECONDS
 from incident_commander.web.setup.service import UPLOAD_SECONDS
 
-from ..operating import remasking, retention
+from ..operating import disk_watch, remasking, retention
 from ..operating.data_folder import prepare_data_folder
 from ..operating.jobs import (
     Job,
@@ -143,8 +143,10 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         commander.notifications,
         lambda: commander.reloader.loaded.settings,
     )
+    storage = disk_watch.DiskWatch(commander.database, commander.notifications, commander.leadership.problems)
     jobs: list[Job] = [
         create_periodic_job(REPORT_SECONDS, commander.leadership.report),
+        create_periodic_job(disk_watch.LOOK_SECONDS, storage.keep_reserve, storage.look),
         every(TIDY_SECONDS, intake.expire),
         partial(remasking.encrypt_earlier_rows, commander.database),
         every(remasking.LOOK_SECONDS, outside_storms(partial(remasking.mask_earlier_texts, commander.database))),
@@ -214,6 +216,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
                 commander.lifecycle.engine.halt()  # at once: the next leader may not wait until the jobs have stopped
     finally:
         commander.leadership.leads = False
+        commander.leadership.problems.pop(disk_watch.PART, None)
         activity.wake()
         await commander.company.lead(False)
 

@@ -5,6 +5,8 @@ import time
 from collections.abc import Callable
 from datetime import timedelta
 
+from sqlalchemy.exc import DBAPIError
+
 from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.health import HealthRow
 from incident_commander.core.store import Database
@@ -50,7 +52,11 @@ class Leadership:
         """Raise an error if this worker has the wrong key, or if it stalled as the leader and still cannot write."""
         await self._database.require_own_key()
         if self._has_stalled:
-            await self._database.try_write()
+            try:
+                await self._database.try_write()
+            except DBAPIError:
+                if not await self._refuses_every_worker():
+                    raise
             self._has_stalled = False
 
     async def report(self) -> None:
@@ -65,10 +71,15 @@ class Leadership:
             await asyncio.sleep(WATCH_SECONDS)
             recent = time.monotonic() - STALLED_SECONDS
             if database.file is None:
-                self._has_stalled = max(began, database.committed_at) < recent or paging_stalled()
+                cannot_write = max(began, database.committed_at) < recent
+                self._has_stalled = (cannot_write and not await self._refuses_every_worker()) or paging_stalled()
             else:  # if this worker cannot write to a SQLite file, no other worker can
                 self._has_stalled = database.failed_at < recent and paging_stalled()
         raise Stalled(f"the leader could not write to the database or run its paging loop for {STALLED_SECONDS:g} s")
+
+    async def _refuses_every_worker(self) -> bool:
+        """Return whether PostgreSQL is full or read-only. This worker must then go on paging, from memory."""
+        return self._database.refuses_writes and not await self._database.is_replica()
 
     async def rows(self) -> tuple[HealthRow, ...]:
         """Return a health row for each problem of this worker's optional parts, and for each problem of the leader."""

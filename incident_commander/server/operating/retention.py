@@ -53,7 +53,7 @@ async def archive_incidents(
     settings.resolved_archive_dir()
     archived: dict[str, list[IncidentId]] = {}
     while True:
-        async with database.read() as unit:
+        async with database.read(slow=True) as unit:
             incidents = await unit.archive.due(before, INCIDENTS_PER_FILE)
         if not incidents:
             return archived

@@ -70,6 +70,17 @@ async def test_a_statement_that_gets_no_answer_fails_as_an_outage(postgres):
     assert is_outage(failed.value)
 
 
+async def test_only_a_read_that_is_known_to_be_slow_gets_the_long_limit(postgres, tmp_path, monkeypatch):
+    monkeypatch.setattr(create_database_engine, "__defaults__", (1,))
+    async with opened(Home(postgres.database(), tmp_path / "key")) as database:
+        async with database.read(slow=True) as unit:
+            await unit._session.execute(text("SELECT pg_sleep(1.5)"))
+        with pytest.raises(OperationalError) as failed:
+            async with database.read() as unit:  # It gets the same connection.
+                await unit._session.execute(text("SELECT pg_sleep(20)"))
+    assert is_outage(failed.value)
+
+
 def test_the_workflow_engine_replaces_a_connection_through_a_proxy_that_hangs(proxied, monkeypatch):
     proxy, url = proxied
     pool = create_engine(build_workflow_database_url(url), pool_pre_ping=True, **_engine_options(url))

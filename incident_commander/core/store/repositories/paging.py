@@ -18,6 +18,7 @@ from incident_commander.core.privacy.masking import ORIGINALS
 
 from ..masked_values import MaskingRepository, may_have_originals
 from ..tables import EventRow
+from ..upkeep.held_pages import find_held_pages
 from .incident_list import IS_REAL, NOT_A_FIX
 
 _EVENT, _INCIDENT, _ALERT, _KNOWN = (
@@ -93,10 +94,16 @@ class PagingFacts(MaskingRepository):
             _INCIDENT.id.table, _KNOWN.incident_id.table, _KNOWN.incident_id == _INCIDENT.id
         )
         rows = await self._session.execute(query.where(_INCIDENT.id.in_(list(incidents)), _REAL))
-        return [
+        states = [
             (Incident.model_validate_json(one), known and NotifiedState.model_validate_json(known))
             for one, known in rows
         ]
+        if held := find_held_pages(self._session):
+            return [
+                (held.incidents.get(incident.id, incident), held.known.get(incident.id, known))
+                for incident, known in states
+            ]
+        return states
 
     async def find_unsettled(self, last_ended: int) -> dict[IncidentId, Severity]:
         """Return the real incidents that are open, have a firing alert, or are among the most recently ended."""

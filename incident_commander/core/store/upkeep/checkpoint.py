@@ -46,7 +46,7 @@ async def verify_from_checkpoint(database: Database) -> tuple[LedgerReport, Chai
 
     This only reads. Pass the position to `move_checkpoint`.
     """
-    async with database.read() as unit:
+    async with database.read(slow=True) as unit:
         checkpoint = await _load(unit, database.access.key)
         if checkpoint.damage is not None:
             return checkpoint.damage.model_copy(update={"full_check_at": checkpoint.full_check_at}), None
@@ -74,7 +74,7 @@ async def record_ledger_damage(database: Database, report: LedgerReport) -> None
 async def verify_whole_ledger(database: Database) -> LedgerReport:
     """Run the full check in this process, and note its result in the checkpoint if the database accepts writes."""
     key, began_at = database.access.key, database.now()
-    async with database.read() as unit:
+    async with database.read(slow=True) as unit:
         report = await unit.ledger.verify()
         try:
             if await unit.ledger.has_other_key():  # The installation could not read a checkpoint with this seal.

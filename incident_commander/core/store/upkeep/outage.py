@@ -15,6 +15,10 @@ _POSTGRESQL_STATES = ("08", "25006", "25P03", "53", "55P03", "57P", "58")
 error.
 """
 
+_SQLITE_REFUSALS = ("SQLITE_FULL", "SQLITE_IOERR", "SQLITE_READONLY")
+_POSTGRESQL_REFUSALS = ("25006", "53100", "58030")
+"""The SQLSTATE codes of a database that answers but cannot store: read-only, disk full, I/O error."""
+
 _log = logging.getLogger(__name__)
 
 
@@ -28,6 +32,14 @@ def is_outage(error: BaseException) -> bool:
         state: str | None = getattr(error.orig, "sqlstate", None)
         return state.startswith(_POSTGRESQL_STATES) if state else isinstance(error, exc.OperationalError)
     return isinstance(error, exc.TimeoutError) or (error.__cause__ is not None and is_outage(error.__cause__))
+
+
+def is_refused_write(error: BaseException) -> bool:
+    """Return whether an error means that the database is full or read-only, so that it may still be readable."""
+    cause = error.orig if isinstance(error, exc.DBAPIError) else error
+    if isinstance(cause, sqlite3.Error):
+        return getattr(cause, "sqlite_errorname", "").startswith(_SQLITE_REFUSALS)
+    return getattr(cause, "sqlstate", None) in _POSTGRESQL_REFUSALS
 
 
 def lacks_schema(error: exc.DBAPIError) -> bool:

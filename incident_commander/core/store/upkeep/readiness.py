@@ -2,11 +2,11 @@
 
 import asyncio
 import logging
-import shutil
 import time
 
 from ..database import Database, DatabaseClosed
 from ..ledger import LedgerBroken
+from .disk_reserve import MIN_FREE_BYTES, measure_free_bytes, measure_reserve
 from .outage import summarise_database_error
 
 ANSWER_SECONDS = 3.0
@@ -20,7 +20,6 @@ FRESH_SECONDS = 1.0
 AFTER_FAILURE_SECONDS = 3.0
 """How long to report "not ready" after a failed write. A nearly full disk might still accept a probe's write.
 """
-MIN_FREE_BYTES = 2**20
 
 _log = logging.getLogger(__name__)
 
@@ -46,11 +45,12 @@ class DatabaseReadiness:
     def free_bytes(self) -> int | None:
         """Return the free space on the disk of a SQLite database, or None for PostgreSQL."""
         file = self._database.file
-        return shutil.disk_usage(file).free if file and file.exists() else None
+        return measure_free_bytes(file) if file and file.exists() else None
 
     async def _try(self) -> str:
         try:
-            if (free := self.free_bytes()) is not None and free < MIN_FREE_BYTES:
+            file = self._database.file
+            if file and measure_free_bytes(file) < MIN_FREE_BYTES and measure_reserve(file) < MIN_FREE_BYTES:
                 return "the disk of the database is full"
             await self._database.try_write()
         except DatabaseClosed:
