@@ -102,11 +102,7 @@ class AlertPlacement:
             await self._unit.senders.heard(identify_alert_sender(alert), self._context.now)
         if not alert.is_unverified and (test := await _find_self_test(self._unit, alert)):
             return await self._take_self_test_alarm(new, test)
-        if (recognition := alert.as_sent.recognition) is not None:
-            alert = alert.updated({"fingerprint": await find_stored_fingerprint(self._unit, recognition)})
-        known = await self._known(alert)
-        if known:
-            alert = alert.updated({"fingerprint": known[0].alert.fingerprint})
+        alert, known = await self._recognise(alert)
         if alert is not new.alert:
             new = replace(new, alert=alert)
         if late := explain_outdated_alert(known, alert):
@@ -162,6 +158,13 @@ class AlertPlacement:
             await self._unit.alerts.list_latest_copies(alert.fingerprint),
         )
         return await (self._fires(new, known) if alert.status == "firing" else self._is_over(new.alert, known))
+
+    async def _recognise(self, alert: Alert) -> tuple[Alert, Sequence[StoredAlert]]:
+        """Return an alert with the fingerprint under which it is stored, and its stored copies."""
+        if (recognition := alert.as_sent.recognition) is not None:
+            alert = alert.updated({"fingerprint": await find_stored_fingerprint(self._unit, recognition)})
+        known = await self._known(alert)
+        return (alert.updated({"fingerprint": known[0].alert.fingerprint}) if known else alert), known
 
     async def _known(self, alert: Alert) -> Sequence[StoredAlert]:
         """Return the stored copies of an alert, including copies stored under an earlier version's fingerprint."""
@@ -444,7 +447,7 @@ class AlertPlacement:
             environment=about.environment,
             scope=dict(about.scope),
             is_unverified=alert.is_unverified,
-            may_be_production=run is None and "environment" not in about.scope,
+            may_be_production=self._context.traits.own_monitoring and "environment" not in about.scope,
         )
         if test is not None:
             incident = incident.updated({"self_test": test.mark, "title": SELF_TEST_TITLE, "pinned": ("title",)})

@@ -10,6 +10,8 @@ from incident_commander.core.settings import Settings
 from incident_commander.core.store.migrations import create_migration_engine, downgrade_schema, upgrade_schema
 from incident_commander.web.views.reports.status.history import read_status
 from incident_commander.web.views.setup.senders import build_senders_view
+from tests.alerts.alarms import message
+from tests.alerts.sources.sns_sender import SnsSender, envelope
 from tests.core.access.team import team_in
 from tests.web.api.served import CHECKOUT, webhook
 
@@ -22,6 +24,7 @@ KEY = {"Authorization": f"GenieKey {'k' * 36}"}
 STATUS_FILE = 'title = "Shop"\nenvironments = ["production"]\n[components]\nCheckout = "checkout"\nSearch = "search"\n'
 OUTAGE = {"id": "1", "name": "Errors", "service": "checkout", "severity": "high"}
 PAST = "2020-01-01T00:00:00Z"
+SNS = "/api/alerts/sns"
 GENERIC = "/api/alerts/generic"
 EVENT = {"routing_key": "k" * 32, "dedup_key": "one"}
 TRIGGER = EVENT | {"event_action": "trigger", "payload": {"summary": "Down", "source": "db", "severity": "critical"}}
@@ -205,3 +208,18 @@ async def test_strangers_do_not_displace_a_known_sender(upgraded, monkeypatch):
         await upgraded.send(address=f"192.0.2.{number}")
         await upgraded.senders.sync()
     assert [sender.address for sender in upgraded.senders.list_senders()] == [KNOWN, "192.0.2.3", "192.0.2.4"]
+
+
+async def test_sns_is_known_by_the_account_of_its_topic_and_not_by_its_address(start, tmp_path, monkeypatch):
+    monkeypatch.setattr("incident_commander.server.composition.api.SnsOverHttps", SnsSender)
+
+    async def send(worker, state, address, **fields):
+        return await worker.send(address=address, path=SNS, body=envelope(message(state=state, at=later()), **fields))
+
+    before = await start(alert_access="anybody")
+    assert await send(before, "ALARM", KNOWN) == 200
+    store_as_version_0_7(tmp_path, build_listed_sender(endpoint=SNS))
+    after = await start()
+    assert await send(after, "OK", KNOWN, TopicArn="arn:aws:sns:eu-west-1:999999999999:alarms") == 401
+    assert await send(after, "OK", MOVED) == 200
+    assert [status for status, _ in await list_states(after)] == ["resolved"]

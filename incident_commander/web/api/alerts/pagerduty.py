@@ -25,7 +25,7 @@ from incident_commander.core.change import ReportedChange
 from ..guards.sender_check import HAS_SECRET, require_verified_sender
 from ..problems import Problem, Refused, convert_bad_alert
 from ..services import ApiServices
-from .requests import accept_alerts, build_alert_body_schema, read_alerts
+from .requests import build_alert_body_schema, read_alerts, store_alerts
 
 
 class EventTaken(BaseModel):
@@ -183,7 +183,7 @@ def build_pagerduty_router(services: ApiServices) -> APIRouter:
             require_verified_sender(request, "acknowledge an alert")
             await services.intake.acknowledge(event.fingerprint, "pagerduty")
         else:
-            await accept_alerts(request, services, (event.alert,))
+            await store_alerts(request, services, (event.alert,))
         return JSONResponse(EventTaken(dedup_key=event.dedup_key, notes=event.notes).model_dump(), status_code=202)
 
     @router.post(

@@ -149,7 +149,7 @@ async def take_in(request: Request, services: ApiServices, parsed: Parsed) -> Al
         return AlertsRefused(error=rejected[0], rejected=rejected)
     if is_unverified_sender(request):
         parsed = _remove_changes(request, parsed)
-    acceptance = await accept_alerts(request, services, parsed.alerts)
+    acceptance = await store_alerts(request, services, parsed.alerts)
     rejected += tuple(_not_known(outcome) for outcome in acceptance.refused)
     rejected += tuple(_not_stored(outcome) for outcome in acceptance.failed)
     if parsed.alerts and len(acceptance.failed) == len(parsed.alerts) and not parsed.changes:
@@ -171,7 +171,7 @@ async def take_in(request: Request, services: ApiServices, parsed: Parsed) -> Al
     )
 
 
-async def accept_alerts(request: Request, services: ApiServices, alerts: Sequence[Alert]) -> IntakeResult:
+async def store_alerts(request: Request, services: ApiServices, alerts: Sequence[Alert]) -> IntakeResult:
     """Store a request's alerts, as far as its sender may send them. People are notified of any that fail.
 
     Raises:

@@ -18,7 +18,7 @@ from incident_commander.core.base import Fingerprint, JsonObject
 from incident_commander.core.store import StoredAlert
 
 from ..alerts.body import read_json
-from ..alerts.requests import accept_alerts, build_alert_body_schema, read_alerts
+from ..alerts.requests import build_alert_body_schema, read_alerts, store_alerts
 from ..guards.sender_check import build_unverified_refusal, is_unverified_sender, require_verified_sender
 from ..problems import Refused
 from ..services import ApiServices
@@ -84,7 +84,7 @@ def build_opsgenie_alerts_router(services: ApiServices) -> APIRouter:
             )
 
         alert = await read_alerts(request, services, parse)
-        if failed := (await accept_alerts(request, services, (alert,))).failed:
+        if failed := (await store_alerts(request, services, (alert,))).failed:
             raise BadAlert("body", alert.name, failed[0].reason, "report this error with the server's log")
         return _build_accepted_response(request, alert.fingerprint, "create", "done", *notes)
 
@@ -150,17 +150,22 @@ async def _act(request: Request, own: OwnAlerts, identifier: str, kind: Identifi
         return _build_accepted_response(request, NO_ALERT, action, "noalias" if kind == "alias" else "unknown")
     if stored.alert.status != "firing" and action != "notes":
         return _build_accepted_response(request, stored.alert.fingerprint, action, "closed")
-    result = "done"
-    if action == "close":
-        if not await own.close(stored):
-            raise build_unverified_refusal("end an alert")
-    elif action == "acknowledge":
-        result = "done" if await own.acknowledge(stored, user) else "noted"
-    elif action != "notes":
-        await own.change(stored, _setting(action, body.get(action)))
+    result = await _apply_action(own, stored, action, body.get(action), user)
     if note and not own.is_unverified:
         await own.note(stored, user, note)
     return _build_accepted_response(request, stored.alert.fingerprint, action, result)
+
+
+async def _apply_action(own: OwnAlerts, stored: StoredAlert, action: str, value: JsonValue, user: str) -> str:
+    """Apply an action to an alert, and return the name of its result."""
+    if action == "acknowledge":
+        return "done" if await own.acknowledge(stored, user) else "noted"
+    if action == "close":
+        if not await own.close(stored):
+            raise build_unverified_refusal("end an alert")
+    elif action != "notes":
+        await own.change(stored, _setting(action, value))
+    return "done"
 
 
 def _setting(field: str, value: JsonValue) -> Callable[[JsonObject], JsonObject]:
