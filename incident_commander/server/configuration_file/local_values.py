@@ -37,7 +37,7 @@ _SERVER_ONLY = {
         *("resources.resources.secret", "clusters.clusters.*.context", "clusters.clusters.*.in_cluster"),
         *("settings.voter_keys", "settings.prometheus_sigv4"),
     ),
-    "an access setting": ("accounts", *(f"settings.{name}" for name in _ACCESS_SETTINGS)),
+    "an access setting": ("accounts", "alert_intake", *(f"settings.{name}" for name in _ACCESS_SETTINGS)),
 }
 """What only the server's own files may change, besides every key whose type is a path."""
 _ADDRESS_KEY = re.compile(r"ai|(.*_)?(urls?|server|address|site|endpoint|ca|certificate|tls|proxy)(_.*)?")

@@ -24,6 +24,7 @@ from incident_commander.core.store.encrypted import EncryptedValues, Unreadable
 from incident_commander.core.texts.wording import format_count, join_with_and
 
 from .parts.access import AccountsPart, TrustPart
+from .parts.alert_intake import AlertIntakePart
 from .parts.paging import ChannelsPart, HeartbeatsPart, IntegrationsPart, RoutesPart, TemplatesPart, TrialModePart
 from .parts.part import ConfigurationDraft, ConfiguredInstallation, TableInEffect, TablePart
 from .parts.sections import build_section_parts
@@ -38,7 +39,7 @@ from .written_file import WrittenFile
 
 _PARTS = (
     *(SettingsPart, ChannelsPart, TemplatesPart, RoutesPart, TrialModePart, HeartbeatsPart, IntegrationsPart),
-    *(AccountsPart, TrustPart, CorrectionsPart, RiskScansPart),
+    *(AccountsPart, AlertIntakePart, TrustPart, CorrectionsPart, RiskScansPart),
 )
 _HEADING = (
     "#:schema ./incident-commander.schema.json",

@@ -7,10 +7,11 @@ from typing import Any, NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr, StrictBool, TypeAdapter, create_model
 
+from incident_commander.core.access.token import MIN_TOKEN_LENGTH
 from incident_commander.core.base import UtcDatetime, Value
 from incident_commander.core.configuration.saved_variables import UNSAVED_SETTINGS
 from incident_commander.core.fixes.plan import ActionName, TrustLevel
-from incident_commander.core.settings import Settings
+from incident_commander.core.settings import AlertAccess, Settings
 
 
 class CostEntry(Value):
@@ -32,6 +33,15 @@ class AccountEntry(Value):
         default={}, description="The person's own number or address on each channel template."
     )
     revoked: StrictBool = Field(default=False, description="Whether the person's access is revoked.")
+
+
+class AlertIntakeEntry(Value):
+    """What Setup holds about who may send alerts."""
+
+    secret: SecretStr | None = Field(
+        default=None, min_length=MIN_TOKEN_LENGTH, description="The alert secret that Setup shows."
+    )
+    access: AlertAccess = Field(default="secret", description="What a sender without a secret can do.")
 
 
 class TrialModeEntry(Value):
@@ -76,6 +86,7 @@ TABLES = {
         dict[str, SecretStr],
     ),
     "accounts": FileTable("The accounts, by name.", AccountEntry, is_named=True),
+    "alert_intake": FileTable("The alert secret of Setup, and who may send alerts without it.", AlertIntakeEntry),
     "routes": FileTable("People, schedules, teams and routes.", "oncall.routes.routing_file:RoutingFile"),
     "trial_mode": FileTable("Trial mode, in which real alerts page nobody.", TrialModeEntry),
     "heartbeats": FileTable(

@@ -121,6 +121,8 @@ addresses = { SMS = "+14155550199" }
 roles = ["approver:@payments"]
 [accounts.eve]
 revoked = true
+[alert_intake]
+secret = "canary-of-the-alert-senders"
 [trust]
 scale_out = "auto"
 [risk_scans]
