@@ -124,7 +124,7 @@ async def test_a_firing_alert_opens_an_incident_and_starts_a_response(bench: Ben
 async def test_a_resolution_without_a_severity_changes_no_severity(bench: Bench, severity: str) -> None:
     firing = alert(source="generic", severity=severity)
     await bench.accept(firing)
-    await bench.accept(firing.updated({"status": "resolved", "severity": "medium", "assumes_severity": True}))
+    await bench.accept(firing.updated({"status": "resolved", "severity": "high", "assumes_severity": True}))
     assert (await bench.only_incident()).severity == severity
     assert (await bench.events())[-1].payload["severity"] == severity
 

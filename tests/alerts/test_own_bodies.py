@@ -124,7 +124,7 @@ async def test_the_default_payload_of_datadog_is_one_alert_for_each_group(bench)
     await bench.send(*(datadog(number, f"[{step} {scope}") for number, step in enumerate(steps)))
     await bench.send(datadog(8, "[P1] [Triggered on {service:lifts,env:staging}] Many errors"))
     assert [(each.title, each.environment, each.severity) for each in await bench.incidents()] == [
-        ("Many errors on seat-map", "production", "medium"),
+        ("Many errors on seat-map", "production", "high"),
         ("Many errors on lifts (staging)", "staging", "critical"),
     ]
     await bench.send(datadog(9, f"[Recovered {scope}"))

@@ -62,7 +62,7 @@ def test_a_resolved_alert_without_an_end_ended_when_it_came() -> None:
 
 def test_prometheus_may_leave_the_beginning_away() -> None:
     (alert,) = parse_prometheus([{"labels": {"a": "b"}, "startsAt": "0001-01-01T00:00:00Z"}], NOW).alerts
-    assert (alert.starts_at, alert.name, alert.service, alert.severity) == (NOW, "unnamed alert", None, "medium")
+    assert (alert.starts_at, alert.name, alert.service, alert.severity) == (NOW, "unnamed alert", None, "high")
 
 
 def test_offsets_are_read_as_utc() -> None:
@@ -94,7 +94,7 @@ def test_the_service_is_read_in_a_stated_order(labels: JsonObject, service: str 
         ({"priority": "P1"}, "critical"),
         ({"severity": "unheard of", "level": "error"}, "high"),
         ({"severity": "info"}, "low"),
-        ({"a": "b"}, "medium"),
+        ({"a": "b"}, "high"),
     ],
 )
 def test_the_severity_is_read_by_a_stated_mapping(labels: JsonObject, severity: str) -> None:

@@ -37,8 +37,8 @@ def test_the_first_label_with_a_known_word_counts_and_an_unknown_word_is_noted()
         note_unknown_severity(labels, "alerts[0]", notes)
     assert (determine_severity({"severity": "purple", "Priority": "P2"}), notes) == ("high", [])
     note_unknown_severity({"severity": "purple"}, "alerts[0]", notes)
-    assert determine_severity({"severity": "purple"}) == "medium"
-    assert notes == ["alerts[0].labels['severity'] is 'purple', an unknown severity, so it is treated as medium"]
+    assert determine_severity({"severity": "purple"}) == "high"
+    assert notes == ["alerts[0].labels['severity'] is 'purple', an unknown severity, so it is treated as high"]
 
 
 def test_a_word_with_two_meanings_is_refused_when_the_file_loads() -> None:
@@ -55,8 +55,8 @@ def test_a_word_with_two_meanings_is_refused_when_the_file_loads() -> None:
         ("sev3: doors", "medium"),
         ("seats-errors (SEV-1)", "critical"),
         ("seats-errors-p4", "low"),
-        ("P99 latency of seats", "medium"),
-        ("p3.2xlarge gone", "medium"),
+        ("P99 latency of seats", "high"),
+        ("p3.2xlarge gone", "high"),
     ],
 )
 def test_a_level_in_a_rules_name_counts_where_no_label_states_one(name: str, level: str) -> None:

@@ -54,8 +54,8 @@ def at_every_endpoint(word):
 @pytest.mark.parametrize(
     "word", ["Not classified", "NOT_CLASSIFIED", "unspecified", "Undefined", "UNKNOWN", "N/A", "0 - Not classified"]
 )
-def test_a_severity_that_nobody_chose_is_medium_with_a_note(word):
-    assert at_every_endpoint(word) == {("medium", 1)}
+def test_a_severity_that_nobody_chose_is_high_with_a_note(word):
+    assert at_every_endpoint(word) == {("high", 1)}
 
 
 @pytest.mark.parametrize("word", ["none", "Info"])
@@ -63,10 +63,10 @@ def test_none_and_info_are_low(word):
     assert at_every_endpoint(word) == {("low", 0)}
 
 
-def test_the_number_of_zabbix_for_not_classified_is_medium():
+def test_the_number_of_zabbix_for_not_classified_is_high():
     parsed = parse_generic({"name": "Slow", "source": "zabbix", "severity": 0}, NOW)
-    assert parsed.notes == ("severity is '0', which says that no severity was chosen, so it is treated as medium",)
-    assert parsed.alerts[0].severity == "medium"
+    assert parsed.notes == ("severity is '0', which says that no severity was chosen, so it is treated as high",)
+    assert parsed.alerts[0].severity == "high"
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def test_the_number_of_zabbix_for_not_classified_is_medium():
         ({"grafana_slo_severity": "critical"}, "critical"),
         ({"alertSeverity": "info"}, "low"),
         ({"rulemaker_severity": "high"}, "high"),
-        ({"cve_severity": "low"}, "medium"),
+        ({"cve_severity": "low"}, "high"),
         ({"severity": "unknown", "priority": "P1"}, "critical"),
         ({"severity": "unknown", "level": "info"}, "medium"),
     ],

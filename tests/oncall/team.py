@@ -9,6 +9,7 @@ from pathlib import Path
 from unittest.mock import AsyncMock, patch
 
 from incident_commander.alerts import Intake, merge_into_incident, move_to_incident, split_off_incident
+from incident_commander.alerts.words.severity import UNSTATED
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.alert import DECLARED_BY, DECLARED_SOURCE, Alert
 from incident_commander.core.base import Fingerprint
@@ -116,8 +117,8 @@ class Team:
         With the severity None, the alert does not state one.
         """
         before = self.alerts.get(key)
-        stated = {"severity": "warning"} if severity == "medium" else {}  # medium is also the default
-        severity = severity or "medium"
+        stated = {"medium": {"severity": "warning"}, "high": {"severity": "high"}}.get(severity, {})
+        severity = severity or UNSTATED
         self.alerts[key] = Alert(
             fingerprint=Fingerprint(key),
             name=labels.get("alertname", key),

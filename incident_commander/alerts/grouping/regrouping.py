@@ -349,6 +349,10 @@ async def _taken_out(
     return await _Assumptions(incident_id).restored(unit, moved), staying
 
 
+_ASSUMED_SEVERITIES = (UNSTATED, "medium")
+"""The default severity, and that of the alerts that were stored before version 0.8."""
+
+
 class _Assumptions:
     """Restores `assumes_severity` in an incident's stored alerts, so that moving an alert does not mute it.
 
@@ -360,7 +364,7 @@ class _Assumptions:
         self._is_assumed: dict[str, bool] | None = None
 
     async def restored(self, unit: Unit, alerts: Sequence[StoredAlert]) -> list[StoredAlert]:
-        if all(each.alert.severity != UNSTATED for each in alerts):
+        if all(stored.alert.severity not in _ASSUMED_SEVERITIES for stored in alerts):
             return list(alerts)
         if self._is_assumed is None:
             newest = await unit.paging.newest_sequence()

@@ -14,8 +14,8 @@ from incident_commander.core.files.toml import load_toml
 from ..parsing.bad_alert import format_rejected_value
 from .word_table import WordTable, normalise_word
 
-UNSTATED: Severity = "medium"
-"""The default severity for an alert whose severity is missing or unknown."""
+UNSTATED: Severity = "high"
+"""The severity of an alert whose own is missing or unknown. It may be an outage, so it must wake somebody up."""
 
 _LABELS_ONLY = ("alertmanager", "prometheus", "sns", "eventbridge")
 """The sources whose alerts can state their severity only in labels."""
@@ -33,6 +33,12 @@ _WORD_IN_NAME = re.compile(
 
 The words `high` and `low` often describe the metric, so they count only in brackets at the start of the name.
 """
+_WARNING_IN_NAME = re.compile(
+    r"[\[(](warn(?:ing)?)[\])]|^(warn(?:ing)?)(?=:| [-|] )|^(?-i:(WARN(?:ING)?))[-_]|(?:[-_]| - )(warn(?:ing)?)$"
+    r"|^(?:\[[^\[\]]{1,40}\] ?){0,3}\[(medium)\]",
+    re.IGNORECASE,
+)
+"""Matches a word for the medium severity in the same places. It counts only if the name has no other level."""
 _PARTS = re.compile(r"\s+[-|/]\s+|[:(),]")
 """Matches the separator between the two parts of a severity such as `1 - Critical` or `P1 (page)`."""
 
@@ -64,10 +70,7 @@ def find_stated_severity(labels: Mapping[str, str]) -> Severity | None:
     needed because CloudWatch has no severity field.
     """
     level = _level(labels.get("alertname", ""), *[word for _, word in _stating(labels)])
-    if level is not None:
-        return level
-    others = (parse_severity_word(word) for name, word in labels.items() if name.lower().endswith("severity"))
-    return next((each for each in others if each in URGENT), None)
+    return level or _find_other_urgent_severity(labels)
 
 
 def has_assumed_severity(alert: Alert) -> bool:
@@ -89,7 +92,7 @@ def is_assumed(
 def find_first_severity(words: Iterable[str], source: str = "") -> Severity | None:
     """Return the severity that the first recognised word in `words` means, or None if no word is recognised.
 
-    If a word that means "not classified" comes first, the result is never lower than the default severity, UNSTATED.
+    If a word that means "not classified" comes first, the result is at least medium, so that somebody is notified.
     """
     unchosen = False
     for word in words:
@@ -97,7 +100,7 @@ def find_first_severity(words: Iterable[str], source: str = "") -> Severity | No
         if meaning == "unchosen":
             unchosen = True
         elif meaning is not None:
-            return UNSTATED if unchosen and meaning == "low" else meaning
+            return "medium" if unchosen and meaning == "low" else meaning
     return UNSTATED if unchosen else None
 
 
@@ -135,12 +138,18 @@ def _states_default_severity(labels: Mapping[str, str]) -> bool:
     for _, word in _stating(labels):
         if parse_severity_word(word) == UNSTATED:
             return True
-    return _level(labels.get("alertname", "")) == UNSTATED
+    return UNSTATED in (_level(labels.get("alertname", "")), _find_other_urgent_severity(labels))
+
+
+def _find_other_urgent_severity(labels: Mapping[str, str]) -> Severity | None:
+    """Return the first urgent severity in any label that ends in "severity"."""
+    severities = (parse_severity_word(word) for name, word in labels.items() if name.lower().endswith("severity"))
+    return next((severity for severity in severities if severity in URGENT), None)
 
 
 @lru_cache(maxsize=1024)
 def _level(rule: str, *words: str) -> Severity | None:
-    named = _IN_NAME.search(rule) or _WORD_IN_NAME.search(rule)
+    named = _IN_NAME.search(rule) or _WORD_IN_NAME.search(rule) or _WARNING_IN_NAME.search(rule)
     return find_first_severity([*words, *filter(None, named.groups())] if named else words)
 
 

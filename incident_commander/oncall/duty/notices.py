@@ -125,7 +125,7 @@ def _due(on_call: OnCall, before: Mapping[str, _Announced], now: datetime) -> di
 def _paged_names(notifications: Notifications, alerts: Iterable[Alert], now: datetime) -> set[str]:
     """Return the schedules, people and channels in the routes of an incident's alerts."""
     stated = [RouteCriteria.of(each) for each in alerts]
-    # A warning that waits for working hours is an open incident too, and an assumed severity finds its later route.
+    # A warning that waits for working hours is an open incident too, and it finds its later route if no mute covers it.
     criteria = (*stated, *(replace(each, assumes_severity=True) for each in stated if each.severity == "medium"))
     routes = (route for each in criteria for route in notifications.routing.routes_for(each, now))
     return set(notifications.routing.members(*(name for route in routes for name in route.names)))

@@ -4,6 +4,8 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from fnmatch import fnmatchcase
 
+from incident_commander.alerts.words.severity import UNSTATED
+
 from ..matching import Matcher, normalise_matcher
 from .route import Route
 
@@ -52,7 +54,7 @@ def _includes(earlier: Route, later: Route) -> bool:
         return False
     if earlier.severities is not None:
         # A mute lets an alert with an assumed severity through.
-        if (earlier.mutes and "medium" in earlier.severities) or later.severities is None:
+        if (earlier.mutes and UNSTATED in earlier.severities) or later.severities is None:
             return False
         if not set(later.severities) <= set(earlier.severities):
             return False

@@ -329,8 +329,11 @@ def read_or_refused(parse: Callable[[JsonValue, datetime], Parsed], body: JsonVa
         ("critical", ["[CRITICAL] lifts", "CRITICAL-lifts", "Critical: lifts", "lifts-cpu-critical", "[P1] [low] a"]),
         ("high", ["[HIGH] lifts", "[prod][High] low-disk"]),
         ("low", ["[low] High CPU", "[INFO] lifts"]),
-        ("medium", ["High CPU", "low-disk", "cpu-high", "LOW-disk", "Disk space [low]", "CPU (high)", "[WARNING] a"]),
-        ("medium", ["critical-path-latency", "Critical errors", "lifts-non-critical"]),
+        ("high", ["High CPU", "low-disk", "cpu-high", "LOW-disk", "Disk space [low]", "CPU (high)"]),
+        ("medium", ["[WARNING] a", "Warn: lifts", "WARNING-lifts", "lifts-cpu-warning", "[prod][Medium] lifts"]),
+        ("high", ["lifts-t3-medium", "Warning lights are out", "warning-lights-down"]),
+        ("critical", ["[warning] lifts-critical"]),
+        ("high", ["critical-path-latency", "Critical errors", "lifts-non-critical"]),
     ],
 )
 def test_a_level_in_the_name_counts_and_a_word_about_the_metric_does_not(level: str, names: list[str]) -> None:

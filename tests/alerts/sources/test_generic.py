@@ -42,7 +42,7 @@ def test_an_alert_needs_little_more_than_a_name() -> None:
     assert (alert.starts_at, alert.ends_at, alert.source) == (NOW, None, "generic")
     assert alert.labels == {"alertname": "DiskAlmostFull", "service": "checkout"}
     assert alert.annotations == {"summary": "97 % used"}
-    assert only(parse_generic({"name": "x"}, NOW)).severity == "medium"
+    assert only(parse_generic({"name": "x"}, NOW)).severity == "high"
 
 
 def test_all_fields_are_read() -> None:
@@ -208,10 +208,10 @@ def test_a_status_that_says_nothing_of_the_alert_changes_nothing() -> None:
         ({"severity": "P1"}, "critical", 0),
         ({"severity": 1}, "critical", 0),
         ({"severity": 5, "source": "zabbix"}, "critical", 0),
-        ({"severity": "purple"}, "medium", 1),
+        ({"severity": "purple"}, "high", 1),
         ({"severity": "purple", "labels": {"priority": "P2"}}, "high", 1),
         ({"severity": None, "status": "CRITICAL"}, "critical", 0),
-        ({"severity": None, "status": "Recovered"}, "medium", 0),
+        ({"severity": None, "status": "Recovered"}, "high", 0),
     ],
 )
 def test_a_severity_is_understood_or_noted(changes: JsonObject, severity: str, notes: int) -> None:

@@ -239,11 +239,11 @@ def test_an_odd_field_that_identifies_nothing_loses_no_alert(changes: JsonObject
     assert (alert.status, alert.starts_at, alert.generator_url) == ("firing", NOW, "https://x")
 
 
-def test_an_unknown_severity_is_medium_with_a_note() -> None:
+def test_an_unknown_severity_is_high_with_a_note() -> None:
     read = parse_pagerduty(event(payload=payload(severity="purple")), NOW)
     assert read.alert is not None
     assert (read.alert.severity, read.notes) == (
-        "medium", ("payload.severity is 'purple', an unknown severity, so it is treated as medium",),
+        "high", ("payload.severity is 'purple', an unknown severity, so it is treated as high",),
     )  # fmt: skip
 
 

@@ -133,7 +133,7 @@ async def test_a_warning_waits_for_working_hours_unless_its_severity_was_assumed
     routes = 'routes = [{ severities = "medium", hours = "Mon 00:00-13:00 UTC", notify = [] }, { notify = "ana" }]'
     async with team(tmp_path, routes) as shop:
         assert await shop.fire("Slow", "medium") == []
-        assert await shop.fire("Odd", None, "wiki", cluster="other") == ["ana: MEDIUM, needs you"]
+        assert await shop.fire("Odd", None, "wiki", cluster="other") == ["ana: HIGH, needs you"]
         assert await shop.wait(3600) == ["ana: MEDIUM, needs you"]
 
 
@@ -143,7 +143,7 @@ async def test_an_assumed_severity_does_not_begin_to_wait_when_its_alert_is_move
         await shop.fire("Slow", "medium")
         (odd,) = parse_generic({"name": "Odd", "service": "wiki", "env": "other"}, shop.now).alerts
         await shop.intake.accept([odd])
-        assert await shop.settle() == ["ana: MEDIUM, needs you"]
+        assert await shop.settle() == ["ana: HIGH, needs you"]
         await shop.merge("Slow", odd.fingerprint)
         _, plan, _ = await load_paging_state(
             shop.database, shop.notifications.routing, (await shop.incident("Slow")).id
@@ -178,3 +178,12 @@ def test_a_route_that_cannot_match_on_its_own_gets_a_warning(routes, warning):
 )
 def test_an_expression_that_only_re2_accepts_means_what_it_means_there(pattern, matching, other):
     assert (compile_full_match(pattern)(matching), compile_full_match(pattern)(other)) == (True, False)
+
+
+@pytest.mark.parametrize("word", ["", "wakeup", "Not classified"])
+async def test_an_alert_without_a_known_severity_escalates_like_a_high_one(tmp_path, word):
+    routes = 'routes = [{ severities = "high", notify = "ana", then = ["ben"] }, { notify = "chat" }]'
+    async with team(tmp_path, routes) as shop:
+        await shop.intake.accept(parse_generic({"name": "Odd", "severity": word}, shop.now).alerts)
+        assert await shop.settle() == ["ana: HIGH, needs you"]
+        assert [sent.partition(":")[0] for sent in await shop.wait(15 * 60)] == ["ben"]

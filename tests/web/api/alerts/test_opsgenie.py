@@ -224,15 +224,15 @@ async def test_mistakes_and_routes_that_are_not_served_are_answered_in_opsgenies
 @pytest.mark.parametrize(
     ("fields", "service", "severity"),
     [
-        ({}, None, "medium"),
+        ({}, None, "high"),
         ({"priority": "P5", "details": {"severity": "critical"}}, None, "low"),
         ({"priority": "soon", "tags": ["severity:page", "service:cart"], "entity": "eu-1"}, "cart", "critical"),
-        ({"entity": "db-3.example.com"}, None, "medium"),
-        ({"entity": "load:host=hall-2"}, None, "medium"),
-        ({"entity": "load:nil"}, None, "medium"),
-        ({"entity": "errors:host=hall-2,service=cart"}, "cart", "medium"),
-        ({"entity": "eu/shop", "details": {"alertname": "Slow", "job": "cart"}}, "cart", "medium"),
-        ({"alias": 7, "tags": ["service:cart", ""], "responders": [{"type": "team", "name": ""}]}, "cart", "medium"),
+        ({"entity": "db-3.example.com"}, None, "high"),
+        ({"entity": "load:host=hall-2"}, None, "high"),
+        ({"entity": "load:nil"}, None, "high"),
+        ({"entity": "errors:host=hall-2,service=cart"}, "cart", "high"),
+        ({"entity": "eu/shop", "details": {"alertname": "Slow", "job": "cart"}}, "cart", "high"),
+        ({"alias": 7, "tags": ["service:cart", ""], "responders": [{"type": "team", "name": ""}]}, "cart", "high"),
     ],
 )
 def test_service_and_severity_come_from_priority_details_tags_and_entity(fields, service, severity):
@@ -257,7 +257,7 @@ def test_a_group_has_the_worst_severity_of_the_firing_alerts_in_its_description(
 
 def test_a_problem_of_zabbix_has_its_host_and_link_and_notifies_even_if_not_classified():
     sent = {"source": "Zabbix", "priority": "P5", "details": {"Problem": "https://zabbix.example.com/events/9"}}
-    for level, severity in {"Not classified": "medium", "Information": "low"}.items():
+    for level, severity in {"Not classified": "high", "Information": "low"}.items():
         alert = read(**sent, description=f"Problem name: Fan\r\nHost: rack-9\r\nSeverity: {level}\r\n")
         assert (alert.labels["host"], alert.severity) == ("rack-9", severity)
         assert alert.generator_url == sent["details"]["Problem"]
