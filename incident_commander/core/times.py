@@ -102,8 +102,9 @@ class IncidentTimes(Value):
 
     def durations(self) -> tuple[NamedDuration, ...]:
         """Return the incident's known durations."""
+        is_undetected = self.start_basis == "declaration" or was_over_when_detected(self.recovered_at, self.detected_at)
         spans = {
-            TO_DETECT: (self.started_at, None if self.start_basis == "declaration" else self.detected_at),
+            TO_DETECT: (self.started_at, None if is_undetected else self.detected_at),
             TO_ACKNOWLEDGE: (self.detected_at, self.acknowledged_at),
             TO_RECOVER: (self.started_at, self.recovered_at),
             TO_RESOLVE: (self.started_at, self.resolved_at),
@@ -170,6 +171,11 @@ def find_late_recovery(record: IncidentRecord) -> datetime | None:
         return None
     is_late = cleared_at < max(incident.opened_at, report.occurred_at - _MAX_REPORT_DELAY)
     return cleared_at if is_late else None
+
+
+def was_over_when_detected(recovered_at: datetime | None, detected_at: datetime) -> bool:
+    """Return whether an incident had ended before it was opened, as after waiting in a queue. It has no MTTD."""
+    return recovered_at is not None and recovered_at < detected_at
 
 
 def read_end_time(change: JsonObject, changed_at: datetime) -> datetime:

@@ -17,7 +17,13 @@ from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.record import Comparison
 from incident_commander.core.store.chain import Archived
 from incident_commander.core.store.repositories.milestones import IncidentScope, Milestone
-from incident_commander.core.times import find_incident_start, is_response, measure_seconds_between, read_end_time
+from incident_commander.core.times import (
+    find_incident_start,
+    is_response,
+    measure_seconds_between,
+    read_end_time,
+    was_over_when_detected,
+)
 from incident_commander.core.traits import get_environment_traits
 
 from .model_facts import MODEL_FACT_EVENTS, ModelFacts
@@ -150,6 +156,12 @@ class IncidentFacts:
         response = self.response
         is_helped = response.has_run_fix or response.was_ended_otherwise or self.recovery_unknown
         return self.ended_at is not None and response.firing_seconds is not None and not is_helped
+
+    @property
+    def detection_seconds(self) -> float | None:
+        """The time from the start until detection, or None if the start is unknown or the problem had already ended."""
+        is_late = self.ended_at is not None and was_over_when_detected(self.recovered_at, self.opened_at)
+        return self.seconds_until(self.opened_at) if self.onset_known and not is_late else None
 
     @property
     def acknowledge_seconds(self) -> float | None:

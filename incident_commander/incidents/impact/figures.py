@@ -117,7 +117,7 @@ def _durations(totals: IncidentTotals, provenance: Provenance) -> dict[str, Figu
             "No outage has a known time of recovery.",
             "outage",
         ),
-        "mttd": mean("MTTD", measure("mttd"), MEANINGS[TO_DETECT], "No problem has been detected."),
+        "mttd": mean("MTTD", measure("mttd"), MEANINGS[TO_DETECT], "No incident has a known time to detect."),
         "mtta": mean("MTTA", measure("mtta"), MEANINGS[TO_ACKNOWLEDGE], "No incident has been acknowledged."),
         "mttr": mean("MTTR", measure("mttr"), MEANINGS[TO_RESOLVE], "No incident has been resolved."),
         "mttr_all": mean(

@@ -42,7 +42,7 @@ MAX_EVENTS_BEHIND = 5000
 """How many events a page may apply before it is shown. With more, it says that the counting is not finished."""
 MAX_FOLLOWED_INCIDENTS = 500
 """After this many new incidents, the facts in memory are dropped. They are loaded again when they are needed."""
-TOTALS_VERSION = 2
+TOTALS_VERSION = 3
 """The totals of another version are added up again. After a migration, an older leader could still store its own."""
 _EVER = datetime.min.replace(tzinfo=UTC)
 _DAY = timedelta(days=1)

@@ -22,7 +22,7 @@ MAX_LISTED_INCIDENTS = 10
 MICROSECONDS_PER_SECOND = 1_000_000
 DURATIONS: dict[str, Callable[[IncidentFacts], float | None]] = {
     "recovery": lambda facts: facts.recovery_seconds if facts.is_outage else None,
-    "mttd": lambda facts: facts.seconds_until(facts.opened_at) if facts.onset_known else None,
+    "mttd": lambda facts: facts.detection_seconds,
     "mtta": lambda facts: facts.acknowledge_seconds,
     "mttr": lambda facts: facts.resolution_seconds,
     "mttr_all": lambda facts: facts.resolution_seconds if facts.is_outage else None,

@@ -7,11 +7,11 @@ from incident_commander.core.story import Story
 from incident_commander.core.story.sentences import describe_team
 from incident_commander.core.texts import wording as text
 from incident_commander.core.times import (
-    TO_DETECT,
     TO_RECOVER,
     IncidentTimes,
     NamedTime,
     find_first_failing_measurement,
+    measure_seconds_between,
 )
 
 from ..event_text import is_closure
@@ -66,7 +66,7 @@ def _start(times: IncidentTimes) -> NamedTime:
 
 def _summary_of_start(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[FiringPeriod]) -> Iterator[str]:
     start = _start(times)
-    delay = times.seconds(TO_DETECT) or 0
+    delay = measure_seconds_between(times.started_at, times.detected_at)
     detected = f"{text.format_duration(delay)} later" if delay >= 1 else "at once"
     if times.first_sign_at:
         yield f"The problem first showed in the telemetry at {format_postmortem_time(times.first_sign_at, times)} UTC."

@@ -144,6 +144,7 @@ async def test_an_alert_and_its_resolution_that_arrive_a_day_late(tmp_path) -> N
         record = await ended(serving, answer.json()["outcomes"][0]["incident_id"])
         ops, dashboard = await page(serving, "/ops"), await dashboard_of(serving)
         status = (await client.get("/status/")).text
+        figures = (await client.get("/api/results")).json()["live"]["figures"]
 
     agree(
         "5 min",
@@ -156,6 +157,9 @@ async def test_an_alert_and_its_resolution_that_arrive_a_day_late(tmp_path) -> N
         },
     )
     assert "but that was reported late" in record.postmortem
+    assert "Time to detect" not in record.postmortem
+    assert found(f"was detected ({DURATION}) later", record.postmortem) == "1 d"
+    assert figures["mttd"]["value"] is None
 
 
 async def test_a_practice_incident(tmp_path) -> None:
