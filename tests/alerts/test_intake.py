@@ -387,9 +387,10 @@ async def test_a_senders_name_for_a_service_is_translated_to_our_name(
 
 async def test_while_too_many_alerts_wait_others_are_refused(bench: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("incident_commander.alerts.intake.MAX_WAITING", 2)
-    answers = await asyncio.gather(*(bench.intake.accept([alert()]) for _ in range(4)), return_exceptions=True)
+    warning = alert(severity="warning")
+    answers = await asyncio.gather(*(bench.intake.accept([warning]) for _ in range(4)), return_exceptions=True)
     assert sum(isinstance(answer, Overloaded) for answer in answers) == 2
-    assert await bench.accept(alert()) == ["resent"]
+    assert await bench.accept(warning) == ["resent"]
 
 
 async def test_a_storm_in_one_post_is_one_incident(bench: Bench) -> None:

@@ -107,7 +107,7 @@ def find_first_severity(words: Iterable[str], source: str = "") -> Severity | No
 def note_unknown_severity(labels: Mapping[str, str], field: str, notes: list[str]) -> None:
     """Add a note if the severity in an alert's labels is unknown or means "not classified"."""
     for name, word in _stating(labels)[:1]:
-        if parse_severity_word(word) is None and determine_severity(labels) == UNSTATED:
+        if parse_severity_word(word) is None and is_assumed(determine_severity(labels), [labels]):
             note_severity(word, f"{field}.labels[{name!r}]", UNSTATED, notes)
 
 

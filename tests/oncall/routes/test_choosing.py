@@ -134,7 +134,7 @@ async def test_a_warning_waits_for_working_hours_unless_its_severity_was_assumed
     async with team(tmp_path, routes) as shop:
         assert await shop.fire("Slow", "medium") == []
         assert await shop.fire("Odd", None, "wiki", cluster="other") == ["ana: HIGH, needs you"]
-        assert await shop.wait(3600) == ["ana: MEDIUM, needs you"]
+        assert await shop.wait(3600) == ["ana: HIGH, not acknowledged", "ana: MEDIUM, needs you"]
 
 
 async def test_an_assumed_severity_does_not_begin_to_wait_when_its_alert_is_moved(tmp_path):
