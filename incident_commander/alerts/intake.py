@@ -27,12 +27,13 @@ from incident_commander.core.ports import (
 from incident_commander.core.store import Database, StoredAlert, Unit
 from incident_commander.core.telemetry import Topology
 
+from .alarms.contributors import has_due_alarms
 from .expiry import add_expiry
 from .group_commit import GroupCommit
 from .grouping.events import GroupingContext
 from .grouping.placement import AlertOutcome, AlertPlacement, find_firing_alert
 from .grouping.regrouping import split_left_over
-from .grouping.upkeep import report_stopped_heartbeats, tidy_grouping_keys
+from .grouping.upkeep import report_alarms_without_contributors, report_stopped_heartbeats, tidy_grouping_keys
 
 MAX_WAITING = 20_000
 """The maximum number of alerts that are processed at once. Further requests are rejected, so that senders retry instead
@@ -213,6 +214,7 @@ class Intake:
             self._tidy_again_at = began + TIDY_TIES_SECONDS
         for incident_id in await report_stopped_heartbeats(self._database, live):
             await self._tell(incident_id)
+        await self._raise_waiting_alarms(live.now)
         async with self._database.read() as unit:
             ending = await unit.alerts.past_end(live.now)
             runs = {incident: await _run_of(unit, incident) for incident in {stored.incident_id for stored in ending}}
@@ -233,6 +235,13 @@ class Intake:
         if len(due) > MAX_EXPIRED_PER_TRANSACTION:
             # Thousands of alerts may stay due while their sender is silent; checking them must not delay new alerts.
             self._expire_again_at = time.monotonic() + (time.monotonic() - began) / MAX_EXPIRY_TIME_SHARE
+
+    async def _raise_waiting_alarms(self, now: datetime) -> None:
+        async with self._database.read() as unit:
+            if not await has_due_alarms(unit, now):
+                return
+        for incident_id in await report_alarms_without_contributors(self._database, await self.live_context()):
+            await self._tell(incident_id)
 
     @contextmanager
     def _in_work(self, alerts: int = 1, *, severe: bool = False) -> Iterator[None]:

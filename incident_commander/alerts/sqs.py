@@ -10,7 +10,7 @@ import logging
 import time
 from collections.abc import AsyncIterator, Callable, Collection
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import Literal
 
 from pydantic import Field
@@ -40,6 +40,9 @@ MAX_CONCURRENT_MESSAGES = 10
 """The maximum number of messages that are processed at once. Further messages stay in the queue."""
 DROPPED_AFTER = 5
 """The number of delivery attempts after which an unreadable message is dropped, if there is no dead-letter queue."""
+
+MAX_USUAL_WAIT = timedelta(seconds=5)
+"""A queue that is being read delivers a message at once. The margin allows for a clock that differs from AWS's."""
 
 UNREADABLE_SECONDS = 120.0
 """How long a queue may be unreadable before people are notified."""
@@ -138,6 +141,7 @@ class SqsConsumer:
         self._pause_seconds = pause_seconds
         self.report_refusal: ReportRefusal | None = None
         self._has_dead_letters = self._is_checked = False
+        self._reading_since = datetime.now(UTC)
         self._places = asyncio.Semaphore(MAX_CONCURRENT_MESSAGES)
         self.state = QueueState(self._queue.title, "ok", "not asked yet")
 
@@ -153,6 +157,7 @@ class SqsConsumer:
                 taken = await self._take_places()
                 try:
                     if not self._is_checked:
+                        self._reading_since = datetime.now(UTC)
                         self._has_dead_letters, self._is_checked = await self._look(), True
                     messages = await self._receive(taken)
                 except AwsError as error:
@@ -230,7 +235,9 @@ class SqsConsumer:
         while True:
             try:
                 parsed = parse_queued(message.body, self._queue, message.sent_at, datetime.now(UTC), self._topics)
-                acceptance = await self._intake.accept(parsed.alerts)
+                was_queued = self._is_backlog(message)
+                alerts = [alert.updated({"was_queued": was_queued}) for alert in parsed.alerts]
+                acceptance = await self._intake.accept(alerts)
                 if acceptance.failed:
                     raise NotStored(acceptance.failed[0].reason)
                 if parsed.changes:
@@ -250,6 +257,10 @@ class SqsConsumer:
                 return True
             await asyncio.sleep(pause)
             pause = min(2 * pause, _MAX_PAUSE_SECONDS)
+
+    def _is_backlog(self, message: SqsMessage) -> bool:
+        """Return whether a message has waited in the queue, so that later news of its alerts may be waiting too."""
+        return message.sent_at < max(self._reading_since, datetime.now(UTC) - MAX_USUAL_WAIT)
 
     def _unreadable(self, message: SqsMessage, error: BadAlert) -> bool:
         """Return whether to drop an unreadable message.

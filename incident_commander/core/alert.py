@@ -5,6 +5,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field, StringConstraints
 
+from .alarm import AlarmReport
 from .base import Fingerprint, RunId, ServiceName, UtcDatetime, Value
 from .privacy.redaction import restore_fields, restore_redacted_values
 from .traits import Traits, get_environment_traits
@@ -103,6 +104,10 @@ class Alert(Value):
         assumes_severity: Set if the format has a field for the severity that is missing or unknown. It is not stored.
         has_integration_token: Set if the alert arrived at the URL of an imported integration. It is not stored.
         alarm_arn: The ARN of a CloudWatch alarm, if it agrees with the rest of its message. It is not stored.
+        alarm: What CloudWatch says about the alarm, if this alert is one. It is not stored.
+        contributor_of: The fingerprint of the CloudWatch alarm of which this alert is one time series, if any.
+        was_queued: Set if the alert was part of a queue's backlog. It is not stored.
+        waits_until: Nobody is notified before this time, and nobody at all if the alert has ended by then.
         expires_at: When the alert expires if nobody resolves it. Unlike the expiry at `ends_at`, this expiry is
             postponed until somebody has acknowledged the incident.
         is_unverified: Set if the sender was neither authenticated nor known, and could therefore only start alerts.
@@ -133,6 +138,10 @@ class Alert(Value):
     assumes_severity: bool = Field(default=False, exclude=True)
     has_integration_token: bool = Field(default=False, exclude=True)
     alarm_arn: str = Field(default="", exclude=True)
+    alarm: AlarmReport | None = Field(default=None, exclude=True)
+    contributor_of: Fingerprint | None = Field(default=None, exclude_if=lambda alarm: alarm is None)
+    was_queued: bool = Field(default=False, exclude=True)
+    waits_until: UtcDatetime | None = Field(default=None, exclude_if=lambda time: time is None)
     expires_at: UtcDatetime | None = Field(default=None, exclude_if=lambda time: time is None)
     recognition: Recognition | None = Field(default=None, exclude_if=lambda known: known is None)
     is_unverified: bool = Field(default=False, exclude_if=lambda is_set: not is_set)
@@ -159,6 +168,8 @@ class Alert(Value):
     @property
     def likeness(self) -> str:
         """The key by which a resolution with another fingerprint finds this alert, or an empty string."""
+        if self.contributor_of:
+            return build_contributor_likeness(self.contributor_of)
         if INTEGRATION_ANNOTATION not in self.annotations:
             return self.recognition.likeness if self.recognition else ""
         key = self.annotations.get(INTEGRATION_LIKENESS) or self.annotations.get(INTEGRATION_GROUP, "")
@@ -203,6 +214,11 @@ class Alert(Value):
         The numbers are masked because alert rules often include the current value, which changes every minute.
         """
         return {name: _NUMBERS.sub("#", text) for name, text in self.annotations.items()}
+
+
+def build_contributor_likeness(alarm: Fingerprint) -> str:
+    """Return the `likeness` of the contributors of a CloudWatch alarm."""
+    return f"contributor of {alarm}"
 
 
 def is_worse(one: Severity, other: Severity) -> bool:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Protocol, runtime_checkable
 
+from .alarm import AlarmIdentity, AlarmReading
 from .alert import Alert
 from .aws.account import AccountSnapshot
 from .base import RunId, ServiceName
@@ -196,6 +197,12 @@ class NamesPort(Protocol):
 class ClusterPort(Protocol):
     async def cluster(self) -> tuple[ClusterState, ...]:
         """Return a current snapshot of each Kubernetes cluster. Secrets are not included."""
+
+
+@runtime_checkable
+class AlarmStatePort(Protocol):
+    async def read_alarm(self, alarm: AlarmIdentity) -> AlarmReading | None:
+        """Return the present state of a CloudWatch alarm, or None if this source does not have that alarm."""
 
 
 class AccountPort(Protocol):

@@ -9,6 +9,7 @@ from pydantic import (
     model_validator,
 )
 
+from incident_commander.alerts.alarms.holds import AlarmHolds, list_alarm_holds
 from incident_commander.core.access.form_fields import Ahead, Line, Reason
 from incident_commander.core.alert import DECLARED_SOURCE
 from incident_commander.core.base import IncidentId, ServiceName, UtcDatetime, Value
@@ -101,11 +102,9 @@ class IncidentSilenceAsked(Value):
 
 
 async def list_silences(unit: Unit, now: datetime) -> list[Silence]:
-    """Return the active and scheduled silences, in the order in which they start."""
-    stored: list[Silence] = []
-    for key in SILENCE_KEYS.values():
-        stored += (await unit.values.get(key) or {}).values()
-    return sorted((silence for silence in stored if silence.ends_at > now), key=lambda silence: silence.starts_at)
+    """Return the active and scheduled silences, with those of held alarms, in the order in which they start."""
+    of_held_alarms = [hold.silence for hold in await list_alarm_holds(unit, now)]
+    return sorted((*await _list_stored(unit, now), *of_held_alarms), key=lambda silence: silence.starts_at)
 
 
 async def list_active_silences(unit: Unit, now: datetime) -> list[Silence]:
@@ -184,7 +183,11 @@ async def _find_declared_names(unit: Unit, incident: Incident) -> list[str]:
 async def end_silence(database: Database, by: str, silence_id: str) -> Silence:
     """End a silence immediately. Raises NotPossible if it does not exist or has already ended."""
     async with database.write() as unit:
-        known = {each.id: each for each in await list_silences(unit, datetime.now(UTC))}
+        holds = AlarmHolds(unit, database.now())
+        if hold := await holds.find(silence_id):
+            await holds.end(hold, by=by)
+            return hold.silence
+        known = {silence.id: silence for silence in await _list_stored(unit, datetime.now(UTC))}
         ended = known.pop(silence_id, None)
         if ended is None:
             raise NotPossible(f"there is no silence {silence_id[:40]!r}, or it has ended")
@@ -196,12 +199,19 @@ async def end_silence(database: Database, by: str, silence_id: str) -> Silence:
 async def _add(unit: Unit, by: str, fields: dict[str, object]) -> Silence:
     now = datetime.now(UTC)
     silence = Silence.model_validate({"id": f"sil-{secrets.token_hex(6)}", "by": by, "starts_at": now} | fields)
-    others = await list_silences(unit, now)
+    others = await _list_stored(unit, now)
     if len(others) >= MAX_SILENCES:
         raise NotPossible(f"there are {MAX_SILENCES} silences, which is the limit; end one first")
     await _store(unit, [*others, silence])
     await record_manual_change(unit, INSTALLATION, "silence.set", by, silence.model_dump(mode="json"))
     return silence
+
+
+async def _list_stored(unit: Unit, now: datetime) -> list[Silence]:
+    stored: list[Silence] = []
+    for key in SILENCE_KEYS.values():
+        stored += (await unit.values.get(key) or {}).values()
+    return [silence for silence in stored if silence.ends_at > now]
 
 
 async def _store(unit: Unit, current: Collection[Silence]) -> None:

@@ -342,6 +342,8 @@ class _Weighing:
             return self._by_service(value, tie, gap)
         if kind == "part":
             return _Evidence(_COMPOSITE_ALARM_SCORE, f"{value} is part of a composite alarm.", tie, gap)
+        if kind == "alarm" and tie.key in self._own and self._alert.contributor_of:
+            return self._lasting(_SAME_RULE_SCORE, f"The alert is for another time series of {value}.", tie, gap)
         if tie.key not in self._own:
             return self._by_related_key(kind, value, tie, gap)
         if kind == "machine":

@@ -99,6 +99,8 @@ class AlertEvents:
             payload["reason_code"] = code
         if scope is not None and self._context.traits.staffed:
             payload["scope"] = dict(scope)
+        if alert.waits_until is not None and alert.waits_until > self._context.now:
+            payload["waits_until"] = alert.waits_until.isoformat()
         if was_escalating:
             payload["was_escalating"] = True
         if has_worsened:

@@ -42,6 +42,8 @@ def merge_with_stored_alert(known: StoredAlert, delivery: Alert) -> Merged:
             "ends_at": firing_ends if delivery.status == "firing" else delivery.ends_at,
         }
     )
+    if known.alert.status == "firing" and alert.waits_until is None:
+        alert = alert.updated({"waits_until": known.alert.waits_until})
     if SENT_PAYLOAD in known.alert.originals:  # it chose the route, which must be the same after a restart
         alert = alert.updated({"originals": alert.originals | {SENT_PAYLOAD: known.alert.originals[SENT_PAYLOAD]}})
     return Merged(alert, reports, _changes(known, delivery, again=again))

@@ -6,9 +6,10 @@ The alert opens, joins or updates an incident, or is marked as resolved.
 import secrets
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Literal
 
+from incident_commander.core.alarm import AlarmReport
 from incident_commander.core.alert import FORMER_SERVICE, SEVERITIES, Alert, AlertSource, is_mere_warning, is_worse
 from incident_commander.core.base import Fingerprint, IncidentId, JsonObject, Value
 from incident_commander.core.fixes.self_test import SELF_TEST_NAME, SELF_TEST_TITLE, SelfTest
@@ -18,6 +19,9 @@ from incident_commander.core.reason_codes import ReasonCode
 from incident_commander.core.store import EndpointReport, StoredAlert, Unit
 from incident_commander.core.store.drills import LATEST_SELF_TEST
 
+from ..alarms.contributors import list_firing_contributors, note_alarm_end, wait_for_contributors
+from ..alarms.holds import AlarmHolds
+from ..alarms.identity import get_report_time, is_new_firing
 from ..declared import may_reopen
 from ..grafana_oncall.unmatched import GROUP_BY_REMEDY, count_resolution
 from ..heartbeats import classify_control_alert, is_trial, take_heartbeat
@@ -27,6 +31,7 @@ from ..senders import identify_alert_sender, identify_resolving_sender
 from ..words.severity import has_assumed_severity
 from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, IncidentMatch, format_time_gap
 from .events import AlertEvents, GroupingContext
+from .late_alerts import add_backlog_wait
 from .matching import Grouping, RuleMatches, identify_alert_subject
 from .merging import explain_outdated_alert, merge_with_stored_alert
 from .recognition import (
@@ -73,6 +78,10 @@ class AlertOutcome(Value):
 _SAME_ALERT = "The same alert fired again."
 _NOW_VERIFIED = "A known sender has now reported this alert, so it continues in another incident."
 _BEGAN_AGAIN = "A sender that is not known had reported the end of this alert, and it has now started again."
+_WAITS_FOR_CONTRIBUTORS = "This alarm watches several time series. It becomes an alert only if none of them reports."
+_END_WAS_MISSED = "The alarm started firing again, so it had ended in between, although that was not reported."
+_ALARM_WAS_DELETED = "The alarm was deleted, which does not show that the problem is over."
+_ALARM_LACKS_DATA = "The alarm has insufficient data, which does not show that the problem is over."
 
 
 class AlertPlacement:
@@ -82,6 +91,7 @@ class AlertPlacement:
         self._unit = unit
         self._context = context
         self._events = AlertEvents(unit, context)
+        self._holds = AlarmHolds(unit, context.now)
         self._grouping = Grouping(unit, context.run, context.traits, context.paths, matches)
 
     def read(self, sent: Alert) -> GroupingSubject:
@@ -110,10 +120,79 @@ class AlertPlacement:
             return AlertOutcome(fingerprint=alert.fingerprint, incident_id=standing, became="recorded", reason=late)
         if alert.is_unverified:
             return await self._take_unverified(new, known)
+        if alert.alarm is not None:
+            await self._holds.follow_suppressor(alert, alert.alarm)
         if (kind := classify_control_alert(alert)) and not any(stored.incident_id for stored in known):
             stopped = await take_heartbeat(self._unit, alert, self._context.now) if kind == "heartbeat" else None
             return await self.place(stored) if (stored := stopped) else await self._record_only(alert, known)
-        return await (self._fires(new, known) if alert.status == "firing" else self._resolves(alert, known))
+        return await self._apply_status(replace(new, alert=add_backlog_wait(alert, known, self._context.now)), known)
+
+    async def _apply_status(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
+        alert, is_firing = new.alert, new.alert.status == "firing"
+        if (report := alert.alarm) is not None:
+            return await (self._fire_alarm(new, report, known) if is_firing else self._end_alarm(alert, report, known))
+        return await (self._fires(new, known) if is_firing else self._resolves(alert, known))
+
+    async def _fire_alarm(
+        self, new: GroupingSubject, report: AlarmReport, known: Sequence[StoredAlert]
+    ) -> AlertOutcome:
+        """Process a firing CloudWatch alarm, which may be held back or may wait for its contributors."""
+        alert = new.alert
+        firing = next((stored for stored in known if stored.alert.status == "firing" and stored.incident_id), None)
+        if firing is not None and is_new_firing(firing.alert, alert):
+            # An acknowledgement of the earlier failure must not cover this one.
+            await self._expire_alarm(firing, alert, _END_WAS_MISSED, await self._find_hold_end(firing.alert, report))
+            firing, known = None, await self._unit.alerts.list_latest_copies(alert.fingerprint)
+        await self._holds.take_firing(alert, report, is_repeated=firing is not None)
+        may_wait = firing is None and report.has_contributors and not alert.contributor_of
+        if may_wait and await wait_for_contributors(self._unit, alert, self._context.now):
+            reason = _WAITS_FOR_CONTRIBUTORS
+            return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
+        return await self._fires(new, known)
+
+    async def _end_alarm(self, ending: Alert, report: AlarmReport, known: Sequence[StoredAlert]) -> AlertOutcome:
+        """End a CloudWatch alarm with its contributors and its holds, or end one contributor."""
+        outcomes = [await self._end_alarm_copy(ending, report, known)]
+        await note_alarm_end(self._unit, ending, self._context.now)
+        if ending.contributor_of:
+            return outcomes[0]
+        holds, ended_at = await self._holds.list_of_alarm(report.identity), get_report_time(ending)
+        # The event of an alarm that has no data does not always show that the alarm has contributors.
+        may_have_contributors = report.has_contributors or ending.status == "expired"
+        for stored in await list_firing_contributors(self._unit, report.fingerprint) if may_have_contributors else ():
+            if get_report_time(stored.alert) <= ended_at:
+                own = ending.updated({"fingerprint": stored.alert.fingerprint, "labels": {}})
+                outcomes.append(await self._end_alarm_copy(own, report, [stored]))
+        await self._holds.end(*(hold for hold in holds if hold.reported_at <= ended_at))
+        outcome = next((outcome for outcome in outcomes if outcome.became == "resolved"), outcomes[0])
+        return outcome.updated({"fingerprint": ending.fingerprint})
+
+    async def _end_alarm_copy(self, ending: Alert, report: AlarmReport, known: Sequence[StoredAlert]) -> AlertOutcome:
+        firing = next((stored for stored in known if stored.alert.status == "firing"), None)
+        if firing is None:
+            return await self._is_over(ending, known)
+        held_until = await self._find_hold_end(firing.alert, report)
+        if ending.status == "expired":
+            reason = _ALARM_WAS_DELETED if report.is_deleted else _ALARM_LACKS_DATA
+            await self._expire_alarm(firing, ending, reason, held_until, "never_resolved")
+            return AlertOutcome(
+                fingerprint=ending.fingerprint, incident_id=firing.incident_id, became="resolved", reason=reason
+            )
+        if not ending.labels:
+            told = {"status", "ends_at", "source", "received_at", "said_at"}
+            ending = firing.alert.updated(ending.model_dump(include=told))
+        return await self._is_over(ending.updated({"waits_until": held_until}), known)
+
+    async def _expire_alarm(
+        self, firing: StoredAlert, news: Alert, reason: str, held_until: datetime | None, code: ReasonCode = ""
+    ) -> None:
+        at, waits_until = get_report_time(news), held_until or firing.alert.waits_until
+        ended = firing.alert.updated({"ends_at": at, "said_at": at, "waits_until": waits_until})
+        await self.end(replace(firing, alert=ended), reason, code)
+
+    async def _find_hold_end(self, alert: Alert, report: AlarmReport) -> datetime | None:
+        hold = await self._holds.find_of_alert(alert, report)
+        return hold.ends_at if hold else None
 
     async def _take_unverified(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
         """Process an alert whose sender may only start alerts. A heartbeat would keep another alert from starting."""
@@ -138,7 +217,7 @@ class AlertPlacement:
         alert = new.alert.updated({"fingerprint": Fingerprint(test.id), "severity": "high", "assumes_severity": False})
         known = await self._unit.alerts.list_latest_copies(alert.fingerprint)
         is_current = alert.alarm_arn == test.alarm and test.is_running and alert.starts_at >= test.started_at
-        if not is_current or explain_outdated_alert(known, alert):
+        if not is_current or alert.status == "expired" or explain_outdated_alert(known, alert):
             reason = "This message is from the self-test's alarm, but it does not belong to a running self-test."
             return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
         if alert.status != "firing":
@@ -390,8 +469,9 @@ class AlertPlacement:
             alert = alert.updated({"severity": stored.alert.severity, "assumes_severity": False})
         merged = merge_with_stored_alert(stored, keep_stored_service_name(alert, stored.alert))
         if firing is None:
-            # Already over: the delivery is counted, and the first end is kept.
-            await self._unit.alerts.save(stored.alert, stored.incident_id, merged.reports)
+            # Already over: the delivery is counted, and the first end is kept. Any earlier message is now outdated.
+            counted = stored.alert.updated({"said_at": alert.said_at or stored.alert.said_at})
+            await self._unit.alerts.save(counted, stored.incident_id, merged.reports)
             reason = f"The alert was already {stored.alert.status}."
             return AlertOutcome(
                 fingerprint=alert.fingerprint, incident_id=stored.incident_id, became="recorded", reason=reason

@@ -10,6 +10,7 @@ from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.findings import Diagnosis
 from incident_commander.core.store import Database, Unit
 
+from ..alarms.contributors import take_due_alarms
 from ..heartbeats import find_stopped_heartbeats, record_stopped_heartbeat
 from .events import GroupingContext
 from .matching import Grouping, identify_alert_subject
@@ -38,6 +39,15 @@ async def report_stopped_heartbeats(database: Database, live: GroupingContext) -
     return tuple(
         each.incident_id for each in outcomes if each.incident_id and (each.reopened or each.became == "opened")
     )
+
+
+async def report_alarms_without_contributors(database: Database, live: GroupingContext) -> tuple[IncidentId, ...]:
+    """Raise the alarms that have waited in vain for a contributor, and return the opened or reopened incidents."""
+    async with database.write() as unit:
+        placement = AlertPlacement(unit, live)
+        outcomes = [await placement.place(alert) for alert in await take_due_alarms(unit, live.now)]
+    begun = (outcome for outcome in outcomes if outcome.reopened or outcome.became == "opened")
+    return tuple(outcome.incident_id for outcome in begun if outcome.incident_id)
 
 
 async def tidy_grouping_keys(database: Database, live: GroupingContext) -> None:

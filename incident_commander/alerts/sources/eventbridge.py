@@ -9,6 +9,7 @@ from incident_commander.core.base import JsonObject
 
 from ..parsing.bad_alert import BadAlert, Parsed
 from ..parsing.other_formats import build_wrong_endpoint_error
+from .alarm_deletions import read_deleted_alarms
 from .aws_changes import WITHOUT_DATA_EVENTS, list_change_event_types, read_change
 from .aws_event import read_event
 from .cloudwatch import Origin, read_alarm_event
@@ -17,6 +18,8 @@ from .endpoint import AlertEndpoint
 ALARM = "CloudWatch Alarm State Change"
 ALARMS = (ALARM, "CloudWatch Alarm Contributor State Change")
 """The kinds of event that are alerts. The second kind reports on one time series of a multi-series alarm."""
+ALARM_CONFIGURATION = "CloudWatch Alarm Configuration Change"
+"""The kind of event that reports the deletion of an alarm, among other changes."""
 _SCALING_ALARM_PREFIX = "TargetTracking-"
 _SCALING_ALARM_DESCRIPTIONS = (
     "Lower threshold scaling alarm",
@@ -36,16 +39,17 @@ def build_rule_patterns(*ignored_prefixes: str) -> dict[str, JsonObject]:
     alarms: JsonObject = {
         "alarmName": [{"anything-but": {"prefix": [_SCALING_ALARM_PREFIX, *ignored_prefixes]}}],
         "configuration": {"description": [{"exists": False}, {"anything-but": list(_SCALING_ALARM_DESCRIPTIONS)}]},
+        "operation": [{"exists": False}, "delete"],
     }
     return {
-        "AlarmRule": {"detail-type": list(ALARMS), "detail": alarms},
+        "AlarmRule": {"detail-type": [*ALARMS, ALARM_CONFIGURATION], "detail": alarms},
         "ChangeRule": {"detail-type": list(list_change_event_types()), "detail": WITHOUT_DATA_EVENTS},
     }
 
 
 def is_taken(body: Mapping[str, JsonValue]) -> bool:
     """Return whether an event is of a kind that is accepted as an alert or a change."""
-    return body.get("detail-type") in (*ALARMS, *list_change_event_types())
+    return body.get("detail-type") in (*ALARMS, ALARM_CONFIGURATION, *list_change_event_types())
 
 
 def parse_eventbridge(body: JsonValue, received_at: datetime) -> Parsed:
@@ -62,8 +66,10 @@ def parse_eventbridge(body: JsonValue, received_at: datetime) -> Parsed:
             account=event.account, region=event.region, at=event.at, source="eventbridge", received_at=received_at
         )
         return read_alarm_event(body, origin)
+    if event.kind == ALARM_CONFIGURATION:
+        return Parsed(read_deleted_alarms(event))
     if event.kind in list_change_event_types():
-        return Parsed((), changes=(change,) if (change := read_change(event)) else ())
+        return Parsed(read_deleted_alarms(event), changes=(change,) if (change := read_change(event)) else ())
     raise BadAlert(
         "detail-type",
         event.kind,

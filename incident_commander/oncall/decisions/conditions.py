@@ -41,7 +41,7 @@ class Condition(NamedTuple):
 
     Attributes:
         places: All names of the alerts' environment. Routes are matched against these names.
-        silenced_until: Set if a person closed the incident while the alerts were firing.
+        silenced_until: Set if a person closed the incident while the alerts were firing, or if they came in a backlog.
         assumes_severity: Whether `severity` is only the default, because the alerts' own is missing or unknown.
         is_requested: Whether a person raised the alerts, as a declared incident or a test. They page in trial mode.
     """

@@ -4,7 +4,7 @@ them.
 
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import cast
 
 from incident_commander.core.alert import SEVERITIES, URGENT, Severity, is_worse
@@ -36,6 +36,8 @@ KINDS: tuple[EventKind, ...] = (
     "page.missed", "page.escalated", "fix.reviewed",
 )  # fmt: skip
 """The kinds of events that a history is built from."""
+
+_NEVER = datetime.max.replace(tzinfo=UTC)
 
 
 @dataclass(slots=True, eq=False)
@@ -254,7 +256,8 @@ class PagingHistory:
         own, condition = self._alerts.get(fingerprint) or (severity, self.conditions.of(payload))
         episode = self.firing.get(condition)
         if episode is None or fingerprint not in episode.alerts or is_worse(severity, own):
-            condition = condition._replace(silenced_until=None)
+            until = datetime.fromisoformat(str(payload["waits_until"])) if "waits_until" in payload else None
+            condition = condition._replace(silenced_until=until)
         if severity != own:
             condition = condition._replace(severity=severity, assumes_severity="assumes_severity" in payload)
         is_firing = cast("JsonObject", payload.get("alert") or {}).get("status", "firing") == "firing"
@@ -340,8 +343,10 @@ class PagingHistory:
             del self.firing[episode.condition]
             episode.ended = fact.sequence
             self._episodes += 1
-            self.last_firing.add(episode.condition)
-            if fact.kind in ("alert.resolved", "alert.expired") and episode.condition.severity in URGENT:
+            has_ended = fact.kind in ("alert.resolved", "alert.expired")
+            is_unheard = has_ended and "waits_until" in fact.payload  # It ended while its first page was held back.
+            self.last_firing.add(episode.condition._replace(silenced_until=_NEVER) if is_unheard else episode.condition)
+            if has_ended and not is_unheard and episode.condition.severity in URGENT:
                 episode.resolved_at, self.resolved[episode.condition] = fact.at, episode
             if self.responsibility.acknowledgements:
                 self.ended.append(episode)

@@ -5,6 +5,8 @@ import time
 from collections.abc import Hashable
 from datetime import datetime, timedelta
 
+from incident_commander.alerts.alarms.contributors import has_due_alarms
+from incident_commander.alerts.alarms.holds import list_alarm_holds
 from incident_commander.alerts.heartbeats import find_stopped_heartbeats
 from incident_commander.core.store import Unit
 from incident_commander.core.store.drills import LATEST_DRILL, LATEST_SELF_TEST
@@ -117,12 +119,14 @@ async def _has_open_work(unit: Unit, *, leads: bool) -> bool:
 
 
 async def _has_deadline(unit: Unit, now: datetime, until: datetime) -> bool:
-    """Return whether a heartbeat, an alert's expiry, the end of trial mode or an update will be due by `until`."""
+    """Return whether a heartbeat, an alarm, an alert's expiry, the end of trial mode or an update is due by `until`."""
     trial = await load_active_trial_mode(unit, now)
     return bool(
         (trial is not None and not trial.is_on(until))
         or await find_stopped_heartbeats(unit, until)
         or await unit.alerts.past_end(until)
+        or await has_due_alarms(unit, until)
+        or await list_alarm_holds(unit, now)
         or await list_due_reminders(unit, until)
         or await unit.paging.with_expired_alerts(until)
     )

@@ -5,6 +5,7 @@ import contextlib
 from collections.abc import AsyncIterator
 from functools import partial
 
+from incident_commander.alerts.alarms import watch
 from incident_commander.core.access.rechecks import RECHECK_SECONDS, SignOnRechecks
 from incident_commander.core.configuration import watcher
 from incident_commander.core.store import upgrade_schema
@@ -133,13 +134,13 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
 @contextlib.asynccontextmanager
 async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[None]:
     """Run the jobs that only the leader may run."""
-    settings, intake = commander.settings, commander.intake
+    settings, intake, environments = commander.settings, commander.intake, commander.operations.environments
     activity = commander.database.activity
     every = partial(create_resting_job, activity)
     outside_storms = partial(skip_while, lambda: intake.in_storm)
     follower = following.FixFollower(
         commander.database,
-        commander.operations.environments,
+        environments,
         commander.notifications,
         lambda: commander.reloader.loaded.settings,
     )
@@ -148,6 +149,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         create_periodic_job(REPORT_SECONDS, commander.leadership.report),
         create_periodic_job(disk_watch.LOOK_SECONDS, storage.keep_reserve, storage.look),
         every(TIDY_SECONDS, intake.expire),
+        every(watch.LOOK_SECONDS, watch.HeldAlarmWatch(commander.database, intake, environments).look),
         partial(remasking.encrypt_earlier_rows, commander.database),
         every(remasking.LOOK_SECONDS, outside_storms(partial(remasking.mask_earlier_texts, commander.database))),
         every(expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look),

@@ -109,13 +109,13 @@ def test_what_has_no_alarm_arn_is_told_apart_by_all_its_labels() -> None:
 
 
 @pytest.mark.parametrize(("read", "build"), [(by_sns, message), (lambda body: parse_eventbridge(body, NOW), event)])
-def test_ok_resolves_and_too_little_data_says_nothing(
+def test_ok_resolves_and_too_little_data_expires(
     read: Callable[[JsonValue], Parsed], build: Callable[..., JsonObject]
 ) -> None:
     over = only(read(build(state="OK")))
     assert (over.status, over.ends_at) == ("resolved", over.starts_at)
     unknown = read(build(state="INSUFFICIENT_DATA"))
-    assert (unknown.alerts, unknown.bad) == ((), ())
+    assert (only(unknown).status, only(unknown).fingerprint) == ("expired", over.fingerprint)
     assert "insufficient data" in unknown.notes[0]
 
 
@@ -338,3 +338,77 @@ def read_or_refused(parse: Callable[[JsonValue, datetime], Parsed], body: JsonVa
 )
 def test_a_level_in_the_name_counts_and_a_word_about_the_metric_does_not(level: str, names: list[str]) -> None:
     assert {name: by_sns(message(name)).alerts[0].severity for name in names} == dict.fromkeys(names, level)
+
+
+def watching(**query: JsonValue) -> Alert:
+    """Return the alert of an alarm on one query, which must be the same by EventBridge and by SNS."""
+    body: Any = event()
+    body["detail"]["configuration"]["metrics"] = [query]
+    alert = only(parse_eventbridge(body, NOW))
+    trigger: JsonObject = {"Metrics": [{name[0].upper() + name[1:]: value for name, value in query.items()}]}
+    assert only(by_sns(message(Trigger=trigger))).labels == alert.labels
+    return alert
+
+
+SELECT = 'SELECT MAX(Duration) FROM SCHEMA("AWS/Lambda", FunctionName) '
+
+
+@pytest.mark.parametrize(
+    ("expression", "service"),
+    [
+        (SELECT + "WHERE FunctionName = 'quotes'", "quotes"),
+        ('select sum("Errors")\nfrom "AWS/Lambda"\nwhere "FunctionName"=\'quotes\' group by Resource', "quotes"),
+        (SELECT + "WHERE Resource != 'a OR b' AND FunctionName = 'quotes' ORDER BY MAX() LIMIT 1", "quotes"),
+        (SELECT + "WHERE FunctionName = 'quotes' AND (Resource = 'a' OR Resource = 'b')", "quotes"),
+        (SELECT + "WHERE (FunctionName = 'quotes' AND a = '1') OR (FunctionName = 'quotes' AND a = '2')", "quotes"),
+        (SELECT + "WHERE tag.\"service\" = 'quotes'", "quotes"),
+        (SELECT + "WHERE FunctionName != 'quotes'", None),
+        (SELECT + "WHERE NOT FunctionName = 'quotes'", None),
+        (SELECT + "WHERE NOT (FunctionName = 'quotes' AND a = 'b')", None),
+        (SELECT + "WHERE FunctionName = 'quotes' or FunctionName = 'mailer'", None),
+        (SELECT + "WHERE FunctionName = 'quotes' AND a = 'b' OR c = 'd'", None),
+        (SELECT + "WHERE a = 'FunctionName = \\'quotes\\''", None),
+        (SELECT + "GROUP BY FunctionName", None),
+        (SELECT + "WHERE (((FunctionName = '", None),
+        ("SUM(SEARCH('{AWS/Lambda,FunctionName} MetricName=\"Errors\" FunctionName=\"quotes\"', 'Sum', 60))", "quotes"),
+        ('MAX(search(" {\\"AWS/SQS\\", QueueName} QueueName=\\"quotes\\" ", "Sum"))', "quotes"),
+        ("SUM(SEARCH('{AWS/Lambda,FunctionName} Errors NOT FunctionName=\"quotes\"', 'Sum'))", None),
+        ("SUM(SEARCH('FunctionName=(\"quotes\" OR \"mailer\")', 'Sum'))", None),
+        ("SUM(SEARCH('FunctionName=\"a\"', 'Sum')) / SUM(SEARCH('FunctionName=\"b\"', 'Sum'))", None),
+        ("IF(m1 == 1, 1, 0)", None),
+    ],
+)
+def test_the_service_is_the_one_resource_that_an_expression_selects(expression: str, service: str | None) -> None:
+    assert watching(expression=expression).service == service
+
+
+@given(st.text(alphabet="'\"\\(){}=! aOR\x00\n", max_size=30), st.sampled_from([SELECT + "WHERE ", "SEARCH('"]))
+def test_no_expression_costs_an_alarm_its_alert(rest: str, start: str) -> None:
+    assert watching(expression=start + rest).status == "firing"
+
+
+@pytest.mark.parametrize(
+    ("query", "account"),
+    [
+        ({"expression": SELECT, "accountId": "444455556666"}, "444455556666"),
+        ({"expression": SELECT + "WHERE AWS.AccountId = '444455556666'"}, "444455556666"),
+        ({"expression": "SUM(SEARCH(':aws.AccountId = \"444455556666\" Errors', 'Sum'))"}, "444455556666"),
+        ({"expression": SELECT + "WHERE AWS.AccountId = CURRENT_ACCOUNT_ID()"}, "111122223333"),
+        ({"expression": SELECT + "WHERE AWS.AccountId != '444455556666'"}, "111122223333"),
+    ],
+)
+def test_an_alarm_is_in_the_account_that_its_query_selects(query: JsonObject, account: str) -> None:
+    alert = watching(**query)
+    assert (alert.labels["account"], alert.fingerprint) == (account, only(by_sns(message())).fingerprint)
+
+
+def test_an_alarm_is_in_the_account_of_its_metric_or_contributor() -> None:
+    body: Any = event()
+    body["detail"]["configuration"]["metrics"][0]["accountId"] = "444455556666"
+    query: JsonObject = {"AccountId": "444455556666", "MetricStat": {"Metric": {"MetricName": "Errors"}}}
+    series = message(AlarmContributorId="6d44", AlarmContributorAttributes={"AWS.AccountId": "444455556666"})
+    for parsed in (parse_eventbridge(body, NOW), by_sns(message(Trigger={"Metrics": [query]})), by_sns(series)):
+        labels = only(parsed).labels
+        assert (labels["account"], labels["alarm_account"]) == ("444455556666", "111122223333")
+    local: JsonObject = {"MetricStat": {"Metric": {"MetricName": "Invocations"}}}
+    assert only(by_sns(message(Trigger={"Metrics": [query, local]}))).labels["account"] == "111122223333"

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
+from incident_commander.core.alarm import AlarmIdentity, AlarmReading
 from incident_commander.core.alert import Alert
 from incident_commander.core.aws.account import AccountSnapshot
 from incident_commander.core.aws.sdk import Aws, AwsAccount, AwsError, Handlers, NoCredentials
@@ -35,6 +36,7 @@ from ..checkup.results import AccountCheck
 from ..checkup.trial_reads import check_reads
 from ..resource_types import list_global_types
 from .alarms.firing import FiringAlarm, read_firing_alarms, read_global_alarms
+from .alarms.reading import read_alarm_state
 from .alarms.signals import AlarmSignals
 from .alarms.state_changes import AlarmHistory
 from .changes import AwsChanges
@@ -208,6 +210,10 @@ class AwsSource(AwsScan, TrackedSource):
     async def firing_alarms(self) -> tuple[FiringAlarm, ...]:
         """Return the alarms that are firing now. Raises SourceUnavailable."""
         return await read_firing_alarms(self._place)
+
+    async def read_alarm(self, alarm: AlarmIdentity) -> AlarmReading | None:
+        """Implement `AlarmStatePort`. Raises SourceUnavailable."""
+        return await read_alarm_state(self._place, alarm)
 
     async def global_alarms(self) -> tuple[FiringAlarm, ...]:
         """Return the firing alarms of the account's global resources, if it has any. Raises SourceUnavailable."""

@@ -7,6 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
+from incident_commander.core.aws.alarm_expressions import find_metric_selections
 from incident_commander.core.aws.alarm_rule import find_child_alarms
 from incident_commander.core.aws.sdk import Pascal
 from incident_commander.core.base import JsonObject
@@ -17,7 +18,6 @@ _SELECT = re.compile(
     r'SELECT +(\w+)\( *"?([^")]{1,255})"? *\) +FROM +(?:SCHEMA *\( *)?"?([^",) ]{1,255})', re.IGNORECASE
 )
 """Matches the function, the metric and the namespace of a Metrics Insights query."""
-_EQUALS = re.compile(r"""(?:"([^"]{1,255})"|\b(\w{1,255})) *= *'([^']{1,1024})'""")
 _INSIGHTS_STATISTICS = {"AVG": "Average", "COUNT": "SampleCount", "MAX": "Maximum", "MIN": "Minimum", "SUM": "Sum"}
 MAX_NESTING = 3
 """How many levels of composite alarms are followed, with one call each."""
@@ -49,7 +49,9 @@ class CloudWatchAlarm:
         """Return an alarm on Metrics Insights with the metric that an alert's labels identify. Others stay the same."""
         if not (query := _SELECT.search(self.select)):
             return self
-        values = {quoted or plain: value for quoted, plain, value in _EQUALS.findall(self.select)}
+        values: dict[str, str] = {}
+        for selection in find_metric_selections(self.select):
+            values |= selection.dimensions
         grouping = self.select.partition("GROUP BY")[2].partition("ORDER BY")[0].partition("LIMIT ")[0]
         names = (name.strip(' "') for name in grouping.split(","))
         values |= {name: labels[name] for name in names if name in labels}

@@ -7,6 +7,7 @@ from datetime import timedelta
 
 import numpy as np
 
+from incident_commander.core.alarm import ALARM_ACCOUNT
 from incident_commander.core.alert import Alert
 from incident_commander.core.aws.sdk import AwsError
 from incident_commander.core.base import ServiceName
@@ -97,7 +98,7 @@ class AlarmSignals:
         own = {
             number: alert
             for number, alert in enumerate(alerts)
-            if (alert.labels.get("account"), alert.labels.get("region")) == place
+            if (alert.labels.get(ALARM_ACCOUNT) or alert.labels.get("account"), alert.labels.get("region")) == place
         }
         behind, gaps = await self._lister.alarms_behind([alert.name for alert in own.values()])
         matched = {number: alert for number, alert in own.items() if behind.get(alert.name)}

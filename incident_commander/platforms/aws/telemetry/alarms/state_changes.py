@@ -20,7 +20,7 @@ from .firing import build_alarm_trigger
 
 MAX_STATE_CHANGES = 500
 
-_NEW_STATE = re.compile(r"\bto (ALARM|OK)\b")
+_NEW_STATE = re.compile(r"\bto (ALARM|OK|INSUFFICIENT_DATA)\b")
 
 
 class AlarmHistory(WindowReader[tuple[LogRecord, ...]]):

@@ -5,9 +5,11 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Self
 
+from incident_commander.alerts.alarms.holds import list_alarm_holds
 from incident_commander.core.alert import Alert
 from incident_commander.core.base import IncidentId
 from incident_commander.core.diagnosis.telemetry_summary import TelemetrySummary
+from incident_commander.core.fixes.manual import Silence
 from incident_commander.core.ports import Environment, Environments
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
@@ -23,6 +25,8 @@ from incident_commander.incidents.collecting.observe import has_telemetry, lacke
 from incident_commander.incidents.collecting.snapshots import load_snapshot, select_anomalies_to_plot
 from incident_commander.incidents.last_check import read_last_check
 from incident_commander.incidents.summaries.storage import has_expired_summary, load_summary
+from incident_commander.oncall.matching import RouteCriteria
+from incident_commander.oncall.silenced import covers_alert
 from incident_commander.oncall.silences import read_silences_at
 from incident_commander.web.views.incident.alerts import index_latest_alerts
 from incident_commander.web.views.limited import Within, redact_events
@@ -44,6 +48,7 @@ class IncidentData:
         access: The access for which the summary was filtered.
         has_expired_summary: Whether the stored summary was deleted because of its age.
         has_model: Whether a language model is connected.
+        holds: The silences of the firing alarms that CloudWatch holds back.
     """
 
     name: str
@@ -58,6 +63,7 @@ class IncidentData:
     access: TelemetryAccess = FULL_ACCESS
     has_expired_summary: bool = False
     has_model: bool = False
+    holds: tuple[Silence, ...] = ()
 
     @property
     def is_blind(self) -> bool:
@@ -108,6 +114,7 @@ class IncidentData:
             alerts, snapshot = await unit.alerts.of_incident(key), await load_snapshot(unit, key)
             checked, counts = await read_last_check(unit, key), await unit.alerts.counts_by_rule(key)
             summary = await load_summary(unit, key) if needs_summary else None
+            holds = await list_alarm_holds(unit, datetime.now(UTC))
             has_expired = needs_summary and await has_expired_summary(unit, key)
         live = await environments.environment(None) if record.incident.traits.own_monitoring else None
         data = cls(
@@ -120,6 +127,7 @@ class IncidentData:
             counts,
             live,
             has_expired_summary=has_expired,
+            holds=tuple(hold.silence.mask() for hold in holds if _covers_firing_alert(hold.silence, alerts)),
         )
         return data.with_summary(summary, within) if needs_summary else data
 
@@ -166,3 +174,7 @@ class IncidentData:
             (each.name, each.service or "", each.status) for each in index_latest_alerts(seen.alerts).values()
         )
         return cls(name, record, seen.alerts, snapshot, "over", counts=dict(counts))
+
+
+def _covers_firing_alert(silence: Silence, alerts: tuple[Alert, ...]) -> bool:
+    return any(alert.status == "firing" and covers_alert(silence, RouteCriteria.of(alert)) for alert in alerts)

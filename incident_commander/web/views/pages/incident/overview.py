@@ -241,6 +241,9 @@ def _warn_of_misleading_state(data: IncidentData) -> str:
             f"{firing} still firing. If {they} still firing on {format_day_and_time(incident.silenced_until)}, "
             "the incident reopens and people are notified."
         )
+    if data.holds:
+        until = format_day_and_time(data.holds[0].ends_at)
+        return f"CloudWatch is holding back an alarm, so it is silenced until {until}. {data.holds[0].reason}"
     if incident.no_news_since and incident.ended_at is None:
         since = format_day_and_time(incident.no_news_since)
         return f"The alert source has sent nothing since {since}, so this page may be out of date."
