@@ -8,7 +8,7 @@ from pathlib import Path
 
 from incident_commander.alerts import build_alertmanager_sns_config
 from incident_commander.alerts.sources.aws_changes import WITHOUT_DATA_EVENTS, list_change_event_types
-from incident_commander.alerts.sources.eventbridge import ALARMS
+from incident_commander.alerts.sources.eventbridge import ALARM_CONFIGURATION, ALARMS
 from incident_commander.core.aws.permission import build_iam_policy
 from incident_commander.fixes.consensus.faults import FAULT_KINDS
 from incident_commander.fixes.consensus.rule import load_quorum_rule
@@ -118,7 +118,10 @@ def test_the_alert_docs_show_the_alertmanager_configuration_and_the_supported_ev
     assert f"```yaml\n{build_alertmanager_sns_config()}```" in text
     reference = (REPOSITORY / "docs" / "reference/alerts.md").read_text()
     (pattern,) = re.findall(r"```json\n(\{\s*\"detail-type\".*?)```", reference, flags=re.DOTALL)
-    assert json.loads(pattern) == {"detail-type": [*ALARMS, *list_change_event_types()], "detail": WITHOUT_DATA_EVENTS}
+    assert json.loads(pattern) == {
+        "detail-type": [*ALARMS, ALARM_CONFIGURATION, *list_change_event_types()],
+        "detail": WITHOUT_DATA_EVENTS,
+    }
 
 
 def test_every_way_to_fail_is_described() -> None:

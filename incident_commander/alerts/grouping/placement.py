@@ -97,6 +97,8 @@ class AlertPlacement:
     def read(self, sent: Alert) -> GroupingSubject:
         """Mask an alert, identify what it is about, and convert its times to the incident's clock."""
         alert = self._unit.masked_values.mask(sent)
+        if not self._context.traits.own_monitoring:  # A demo's alarm must not hold back or release a real one.
+            alert = alert.updated({"alarm": None})
         return identify_alert_subject(remove_replaced_service_label(self._on_clock(alert)), self._context.paths)
 
     async def prefetch(self, subjects: Sequence[GroupingSubject]) -> None:

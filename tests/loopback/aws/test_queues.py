@@ -6,7 +6,7 @@ import json
 import sys
 from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 from statistics import median_low
@@ -25,7 +25,7 @@ from incident_commander.core.configuration.stored import SavedSections, format_s
 from incident_commander.core.store import Database
 from incident_commander.server.connections import create_queue_clients
 from tests.alerts.alarms import event, message
-from tests.alerts.worlds import Worlds
+from tests.alerts.worlds import NOON, Worlds
 from tests.core.store.databases import opened
 from tests.lab.connected import OnlyGiven
 from tests.running import REPOSITORY, ProcessGroup, wait_until
@@ -447,6 +447,18 @@ async def test_an_alarm_that_arrives_by_two_ways_opens_and_resolves_one_incident
         kinds = [entry.kind for entry in await unit.ledger.of_incident(incident)]
         assert not await unit.alerts.any_firing(incident)
     assert (kinds.count("alert.grouped"), kinds.count("alert.resolved")) == (1, 1)
+
+
+async def test_only_an_alarm_that_has_waited_in_the_queue_waits_for_its_first_page(context: Desk, monkeypatch) -> None:
+    monkeypatch.setattr("incident_commander.alerts.sqs.MAX_USUAL_WAIT", timedelta(hours=1))
+    context.send(event("waiting"))
+    async with running(context.consumer()):
+        await until(partial(context.has_deleted, 1))
+        context.send(event("fresh"))
+        await until(partial(context.has_deleted, 2))
+    async with context.database.read() as unit:
+        waits = {stored.alert.name: stored.alert.waits_until for stored in await unit.alerts.recent(10)}
+    assert waits == {"waiting": NOON + timedelta(seconds=10), "fresh": None}
 
 
 @pytest.mark.full

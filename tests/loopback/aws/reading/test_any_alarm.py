@@ -7,9 +7,11 @@ import pytest
 
 from incident_commander.alerts.naming.aws_resources import apply_resource_names, apply_watched_services
 from incident_commander.alerts.sources.cloudwatch import Origin, read_alarm_messages
+from incident_commander.core.alarm import AlarmIdentity, AlarmReading
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.telemetry import AccountNames, Machine, Suspect, Topology
+from incident_commander.platforms.aws.telemetry.alarms.reading import read_alarm_state
 from incident_commander.platforms.aws.telemetry.alarms.signals import AlarmSignals
 from incident_commander.platforms.aws.telemetry.estate import AwsInventory
 from incident_commander.platforms.aws.telemetry.metrics import listing
@@ -19,6 +21,7 @@ from incident_commander.platforms.aws.telemetry.metrics.discovery import MAX_LIS
 from incident_commander.platforms.aws.telemetry.metrics.metric_identity import MetricIdentity
 from incident_commander.platforms.aws.telemetry.metrics.readings import load_readings
 from incident_commander.platforms.aws.telemetry.metrics.scopes import find_metric_scopes
+from incident_commander.platforms.aws.telemetry.place import AccountRegion
 
 from ..cases import ACCOUNT
 from ..client import REGION
@@ -122,6 +125,14 @@ async def test_a_composite_alarm_has_the_signal_of_the_alarm_that_fires(cloud: C
     cloud.front.serve("cloudwatch", {"DescribeAlarms": lambda asked: answer})
     signal, discovered = await investigated(aws, alert("either"))
     assert (signal.service, signal.threshold, discovered) == ("fs-1", 120, {"efs_percent_io_limit"})
+
+
+async def test_the_state_of_a_held_alarm_is_read_only_from_its_own_account(cloud: Cloud, aws: Aws) -> None:
+    state = {"StateValue": "ALARM", "StateUpdatedTimestamp": NOON, "ActionsSuppressedBy": "ExtensionPeriod"}
+    cloud.front.serve("cloudwatch", {"DescribeAlarms": lambda asked: {"CompositeAlarms": [state]}})
+    place, held = AccountRegion(None, REGION, aws), AlarmIdentity(name="either", account=ACCOUNT, region=REGION)
+    assert await read_alarm_state(place, held) == AlarmReading(state="ALARM", since=NOON, phase="extension")
+    assert await read_alarm_state(place, held.updated({"account": "444455556666"})) is None
 
 
 @pytest.mark.parametrize(("expression", "value"), [("m1 / 2", 7), ('LAMBDA("f") + m1', 60)])

@@ -69,8 +69,8 @@ async def test_an_alarm_that_is_over_before_it_fires_opens_nothing(doors: AwsDoo
     assert await became(doors, ("ALARM", 1)) == ["opened"]
 
 
-async def test_too_little_data_is_told_and_ends_nothing(doors: AwsDoors) -> None:
-    assert await became(doors, ("ALARM", 2), ("INSUFFICIENT_DATA", 1)) == ["opened"]
+async def test_too_little_data_is_told_and_ends_the_alert(doors: AwsDoors) -> None:
+    assert await became(doors, ("ALARM", 2), ("INSUFFICIENT_DATA", 1)) == ["opened", "resolved"]
     answer = await doors.sns(envelope(message(state="INSUFFICIENT_DATA")))
     assert "insufficient data" in answer.json()["notes"][0]
 
