@@ -90,7 +90,7 @@ class AwsTeam(Team):
     async def watch(self, read_alarm):
         """Return a watch on an account that answers with this function."""
         account = type("Account", (), {"read_alarm": staticmethod(read_alarm)})()
-        live = replace(await Worlds(self.clock).environment(None), accounts=(account,))
+        live = replace(await Worlds(self.clock).environment(None), rules=(account,))
         return HeldAlarmWatch(self.database, self.intake, AsyncMock(environment=AsyncMock(return_value=live)))
 
 
@@ -182,6 +182,18 @@ async def test_a_held_alarm_that_cannot_be_read_pages_at_the_stated_time(shop):
     await shop.wait(HOUR - 5)
     await watch.look()
     assert await shop.wait(6) == PAGED
+
+
+async def test_an_unknown_sender_can_neither_hold_back_an_alarm_nor_stand_in_for_one(shop):
+    await shop.deliver(shop.suppressor("ALARM"), is_unverified=True)
+    await shop.deliver(shop.suppressed("WaitPeriod"))
+    assert await shop.wait(66) == PAGED
+    await shop.deliver(shop.muted(HOUR, name="other"), is_unverified=True)
+    assert await shop.silences() == []
+    contributor = {"id": "a", "attributes": {"FunctionName": "mailer"}}
+    await shop.deliver(shop.build(name="all", configuration=GROUPED, alarmContributor=contributor), is_unverified=True)
+    await shop.alarm(name="all", configuration=GROUPED)
+    assert PAGED[0] in await shop.wait(10)
 
 
 def end_without_ok(shop, how):

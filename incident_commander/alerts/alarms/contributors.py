@@ -34,9 +34,9 @@ _WAITING = ValueKey("alarms that wait for contributors", dict[str, _WaitingAlarm
 
 
 async def list_firing_contributors(unit: Unit, alarm: Fingerprint) -> list[StoredAlert]:
-    """Return the contributors of an alarm that are firing in an incident."""
+    """Return the contributors of an alarm that are firing in an incident, according to a known sender."""
     firing = await unit.alerts.firing_like(build_contributor_likeness(alarm))
-    return [stored for stored in firing if stored.incident_id is not None]
+    return [stored for stored in firing if stored.incident_id is not None and not stored.alert.is_unverified]
 
 
 async def wait_for_contributors(unit: Unit, alert: Alert, now: datetime) -> bool:

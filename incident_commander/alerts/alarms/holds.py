@@ -217,7 +217,8 @@ class AlarmHolds:
 
     async def _find_latest(self, fingerprint: Fingerprint) -> Alert | None:
         copies = await self._unit.alerts.list_latest_copies(fingerprint)
-        return max((stored.alert for stored in copies), key=get_report_time, default=None)
+        verified = (stored.alert for stored in copies if not stored.alert.is_unverified)
+        return max(verified, key=get_report_time, default=None)
 
     async def _load(self) -> dict[str, AlarmHold]:
         if self._holds is None:

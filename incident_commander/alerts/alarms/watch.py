@@ -41,7 +41,7 @@ class HeldAlarmWatch:
             return
         self._read_at |= {hold.id: now for hold in due}
         live = await self._environments.environment(None)
-        accounts = [account for account in live.accounts if isinstance(account, AlarmStatePort)]
+        accounts = [source for source in live.rules if isinstance(source, AlarmStatePort)]
         readings = await asyncio.gather(*(_read_alarm(accounts, hold.alarm) for hold in due))
         for hold, reading in zip(due, readings, strict=True):
             if reading is not None:

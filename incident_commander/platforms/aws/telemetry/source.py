@@ -36,7 +36,7 @@ from ..checkup.results import AccountCheck
 from ..checkup.trial_reads import check_reads
 from ..resource_types import list_global_types
 from .alarms.firing import FiringAlarm, read_firing_alarms, read_global_alarms
-from .alarms.reading import read_alarm_state
+from .alarms.present_state import read_alarm_state
 from .alarms.signals import AlarmSignals
 from .alarms.state_changes import AlarmHistory
 from .changes import AwsChanges

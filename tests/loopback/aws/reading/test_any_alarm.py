@@ -11,7 +11,7 @@ from incident_commander.core.alarm import AlarmIdentity, AlarmReading
 from incident_commander.core.aws.account import Resource
 from incident_commander.core.aws.sdk import Aws
 from incident_commander.core.telemetry import AccountNames, Machine, Suspect, Topology
-from incident_commander.platforms.aws.telemetry.alarms.reading import read_alarm_state
+from incident_commander.platforms.aws.telemetry.alarms.present_state import read_alarm_state
 from incident_commander.platforms.aws.telemetry.alarms.signals import AlarmSignals
 from incident_commander.platforms.aws.telemetry.estate import AwsInventory
 from incident_commander.platforms.aws.telemetry.metrics import listing
