@@ -37,6 +37,7 @@ from incident_commander.core.llm.requests import Outcome
 from incident_commander.core.ports import MemoryPort
 from incident_commander.core.privacy.concealment import conceal_memory
 from incident_commander.core.privacy.log_access import limit_logs_to
+from incident_commander.core.privacy.redaction import redact_secrets
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.settings import MemoryMode
 from incident_commander.core.store import Database, Unit
@@ -275,7 +276,7 @@ def summarise_for_memory(record: IncidentRecord, alerts: Sequence[Alert]) -> Rem
             services=incident.services,
             fault=leading.fault if leading else None,
             pattern="; ".join(symptoms),
-            resolution=text.describe_plan(plan) if done else "",
+            resolution=redact_secrets(text.describe_plan(plan)) if done else "",
             mttr_seconds=max(0.0, (ended_at - incident.began_at).total_seconds()) if resolved else None,
             success=resolved,
             verified=proof == "proven",
