@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 from cachetools import TTLCache
 from prometheus_client import Counter, Histogram
 
+from incident_commander.core.alarm import MuteRuleIdentity
 from incident_commander.core.alert import FORMER_SERVICE, INTEGRATION_ANNOTATION, Alert, AlertSource
 from incident_commander.core.base import Fingerprint, IncidentId, RunId, ServiceName, Value
 from incident_commander.core.change import ReportedChange
@@ -28,6 +29,7 @@ from incident_commander.core.store import Database, StoredAlert, Unit
 from incident_commander.core.telemetry import Topology
 
 from .alarms.contributors import has_due_alarms
+from .alarms.holds import AlarmHolds
 from .expiry import add_expiry
 from .group_commit import GroupCommit
 from .grouping.events import GroupingContext
@@ -165,6 +167,12 @@ class Intake:
             async with self._database.write() as unit:
                 new = [await unit.changes.add(change) for change in changes]
         return tuple(new)
+
+    async def unmute_alarms(self, deleted_rules: Sequence[MuteRuleIdentity]) -> None:
+        """Let the alarms page that were held back by these mute rules."""
+        for rule in deleted_rules:
+            async with self._database.write() as unit:
+                await AlarmHolds(unit, self._database.now()).unmute(rule)
 
     @asynccontextmanager
     async def transaction(self, run: RunId | None = None) -> AsyncIterator[tuple[Unit, GroupingContext]]:

@@ -240,6 +240,7 @@ class SqsConsumer:
                 acceptance = await self._intake.accept(alerts)
                 if acceptance.failed:
                     raise NotStored(acceptance.failed[0].reason)
+                await self._intake.unmute_alarms(parsed.deleted_mute_rules)
                 if parsed.changes:
                     await self._intake.record_changes(parsed.changes)
             except BadAlert as error:

@@ -35,6 +35,14 @@ class AlarmMute(Value):
     ends_at: UtcDatetime
 
 
+class MuteRuleIdentity(Value):
+    """A mute rule. It applies only to the alarms of its own account and region."""
+
+    name: str
+    account: str
+    region: str
+
+
 class AlarmReport(Value):
     """What a message from CloudWatch says about its alarm.
 

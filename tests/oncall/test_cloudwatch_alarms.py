@@ -37,8 +37,9 @@ class AwsTeam(Team):
     async def deliver(self, *bodies, **fields):
         for body in bodies:
             parse = parse_sns if "TopicArn" in body else parse_eventbridge
-            alerts = [alert.updated(fields) for alert in parse(body, self.now).alerts]
-            self.outcomes = (await self.intake.accept(alerts)).outcomes
+            parsed = parse(body, self.now)
+            self.outcomes = (await self.intake.accept([alert.updated(fields) for alert in parsed.alerts])).outcomes
+            await self.intake.unmute_alarms(parsed.deleted_mute_rules)
             assert all(outcome.became != "failed" for outcome in self.outcomes)
         return await self.settle()
 
@@ -154,6 +155,14 @@ async def test_a_notification_from_sns_or_a_person_ends_a_hold(shop):
     assert await shop.deliver(shop.muted(HOUR, name='a "b", c*', configuration=dimensions)) == []
     await end_silence(shop.database, "ana", (await shop.silences())[0].id)
     assert await shop.settle() == PAGED_BEN
+
+
+@pytest.mark.parametrize(("rule", "error", "sent"), [("nightly", "", PAGED), ("nightly", "Denied", []), ("a", "", [])])
+async def test_deleting_its_mute_rule_lets_an_alarm_page(shop, rule, error, sent):
+    await shop.deliver(shop.muted(HOUR))
+    call = {"eventSource": "monitoring.amazonaws.com", "eventName": "DeleteAlarmMuteRule", "errorCode": error}
+    detail = call | {"requestParameters": {"alarmMuteRuleName": rule}}
+    assert await shop.deliver(shop.build() | {"detail-type": "AWS API Call via CloudTrail", "detail": detail}) == sent
 
 
 @pytest.mark.parametrize("mute", [{}, "soon", {"muteWindowEnd": "never"}, {"muteWindowEnd": "2020-01-01T00:00:00Z"}])

@@ -13,6 +13,7 @@ from incident_commander.core.alarm import (
     AlarmMute,
     AlarmReport,
     AlarmSuppression,
+    MuteRuleIdentity,
     SuppressionPhase,
 )
 from incident_commander.core.alert import Alert
@@ -175,6 +176,13 @@ class AlarmHolds:
             is_its_suppressor = hold.suppression is not None and hold.suppression.suppressor == report.identity
             if is_its_suppressor and not alert.contributor_of and _is_news(hold, alert):
                 await self.save(hold.follow_suppressor(alert, self._now))
+
+    async def unmute(self, rule: MuteRuleIdentity) -> None:
+        """Remove a deleted mute rule from the holds. An alarm that is also suppressed stays held."""
+        for hold in tuple((await self._load()).values()):
+            is_in_place = (hold.alarm.account, hold.alarm.region) == (rule.account, rule.region)
+            if is_in_place and hold.mute and hold.mute.rule == rule.name:
+                await self.save(hold.updated({"mute": None}))
 
     async def save(self, hold: AlarmHold) -> None:
         """Store a new or changed hold. If its end has passed, end it."""

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
+from incident_commander.core.alarm import MuteRuleIdentity
 from incident_commander.core.alert import Alert
 from incident_commander.core.change import ReportedChange
 from incident_commander.core.utilities.shortening import shorten_text
@@ -71,6 +72,7 @@ class Parsed:
     notes: tuple[str, ...] = ()
     truncated: int = 0
     resolved_group: ResolvedGroup | None = None
+    deleted_mute_rules: tuple[MuteRuleIdentity, ...] = ()
 
 
 def format_rejected_value(value: object) -> str:

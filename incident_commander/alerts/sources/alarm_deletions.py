@@ -1,11 +1,11 @@
-"""Reads the deletion of CloudWatch alarms from EventBridge events. A deleted alarm never reports that it is OK."""
+"""Reads the deletion of CloudWatch alarms and mute rules from EventBridge events. No change of state follows it."""
 
 from contextlib import suppress
 from datetime import datetime
 
 from pydantic import JsonValue
 
-from incident_commander.core.alarm import AlarmIdentity
+from incident_commander.core.alarm import AlarmIdentity, MuteRuleIdentity
 from incident_commander.core.alert import Alert
 
 from ..alarms.identity import build_alarm_ending
@@ -33,14 +33,26 @@ def read_deleted_alarms(event: EventBridgeEvent) -> tuple[Alert, ...]:
     return tuple(endings)
 
 
+def read_deleted_mute_rules(event: EventBridgeEvent) -> tuple[MuteRuleIdentity, ...]:
+    """Return the mute rule that an event of CloudTrail reports as deleted, if any."""
+    name = _read_parameter(event, "DeleteAlarmMuteRule", "alarmMuteRuleName")
+    return (MuteRuleIdentity(name=name, account=event.account, region=event.region),) if isinstance(name, str) else ()
+
+
 def _list_deleted_names(event: EventBridgeEvent) -> list[JsonValue]:
-    detail = event.detail
-    if detail.get("operation") == "delete" and "alarmName" in detail:
-        return [detail["alarmName"]]
-    is_deletion = (detail.get("eventSource"), detail.get("eventName")) == ("monitoring.amazonaws.com", "DeleteAlarms")
-    parameters = detail.get("requestParameters")
-    names = parameters.get("alarmNames") if isinstance(parameters, dict) else None
-    return names[:MAX_DELETED_ALARMS] if is_deletion and isinstance(names, list) and not detail.get("errorCode") else []
+    if event.detail.get("operation") == "delete" and "alarmName" in event.detail:
+        return [event.detail["alarmName"]]
+    names = _read_parameter(event, "DeleteAlarms", "alarmNames")
+    return names[:MAX_DELETED_ALARMS] if isinstance(names, list) else []
+
+
+def _read_parameter(event: EventBridgeEvent, operation: str, name: str) -> JsonValue:
+    """Return a parameter if the event reports a successful call of this operation of CloudWatch, or else None."""
+    detail, parameters = event.detail, event.detail.get("requestParameters")
+    is_call = (detail.get("eventSource"), detail.get("eventName")) == ("monitoring.amazonaws.com", operation)
+    if not is_call or detail.get("errorCode") or not isinstance(parameters, dict):
+        return None
+    return next((value for key, value in parameters.items() if key.lower() == name.lower()), None)
 
 
 def _find_deletion_time(event: EventBridgeEvent) -> datetime:

@@ -9,7 +9,7 @@ from incident_commander.core.base import JsonObject
 
 from ..parsing.bad_alert import BadAlert, Parsed
 from ..parsing.other_formats import build_wrong_endpoint_error
-from .alarm_deletions import read_deleted_alarms
+from .alarm_deletions import read_deleted_alarms, read_deleted_mute_rules
 from .aws_changes import WITHOUT_DATA_EVENTS, list_change_event_types, read_change
 from .aws_event import read_event
 from .cloudwatch import Origin, read_alarm_event
@@ -69,7 +69,8 @@ def parse_eventbridge(body: JsonValue, received_at: datetime) -> Parsed:
     if event.kind == ALARM_CONFIGURATION:
         return Parsed(read_deleted_alarms(event))
     if event.kind in list_change_event_types():
-        return Parsed(read_deleted_alarms(event), changes=(change,) if (change := read_change(event)) else ())
+        changes = (change,) if (change := read_change(event)) else ()
+        return Parsed(read_deleted_alarms(event), changes=changes, deleted_mute_rules=read_deleted_mute_rules(event))
     raise BadAlert(
         "detail-type",
         event.kind,

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cache
+from itertools import chain
 from pathlib import Path
 from typing import Literal
 
@@ -138,6 +139,7 @@ def _parse_unwrapped_body(body: Mapping[str, JsonValue], received_at: datetime) 
         (*(each for one in read for each in one.bad), *bad),
         tuple(change for one in read for change in one.changes),
         tuple(note for one in read for note in one.notes),
+        deleted_mute_rules=tuple(chain.from_iterable(one.deleted_mute_rules for one in read)),
     )
 
 

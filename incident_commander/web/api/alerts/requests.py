@@ -154,6 +154,7 @@ async def take_in(request: Request, services: ApiServices, parsed: Parsed) -> Al
     rejected += tuple(_not_stored(outcome) for outcome in acceptance.failed)
     if parsed.alerts and len(acceptance.failed) == len(parsed.alerts) and not parsed.changes:
         return AlertsRefused(error=rejected[0], rejected=rejected)
+    await services.intake.unmute_alarms(parsed.deleted_mute_rules)
     if parsed.resolved_group:
         await expire_rest_of_group(services.intake, parsed.resolved_group, acceptance.outcomes)
     notes = parsed.notes[:MAX_NOTES]
