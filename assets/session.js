@@ -42,6 +42,12 @@ const staySignedInBox = (defaultChecked) =>
     h("span", null, "Stay signed in on this device"),
   );
 
+const linkAdvice = () => [
+  "Without the token, run ",
+  h("code", null, "incident-commander sign-in"),
+  " on the server, and open the link that it prints.",
+];
+
 export function SignIn({ ways, onSignedIn, again }) {
   const [attempt, problem] = useAttempts(again ? undefined : "sign-in-refusal");
   const [preferToken, setPreferToken] = useState(false);
@@ -68,9 +74,8 @@ export function SignIn({ ways, onSignedIn, again }) {
     staySignedInBox(false),
     button("Sign in", oidc ? "secondary" : "primary"),
     problem,
-    passwords
-      ? button(byToken ? "Use a password" : "Use the operator token", "link-button", () => setPreferToken(!byToken))
-      : h("p", { className: "muted" }, "The token is in the terminal in which the server was first started, after “Operator token:”."),
+    passwords && button(byToken ? "Use a password" : "Use the operator token", "link-button", () => setPreferToken(!byToken)),
+    byToken && h("p", { className: "muted" }, ...linkAdvice()),
   );
 }
 
@@ -163,24 +168,25 @@ export function SignOut() {
 export function CreateOwnAccount({ operator, signedInAt, freshSeconds, onSignedIn }) {
   const [attempt, problem] = useAttempts();
   const [needsToken, setNeedsToken] = useState(false);
-  const create = attempt(async ({ password, token }) => {
-    if (token) await send("", { name: operator, token });
+  const create = attempt(async ({ name, password, token }) => {
+    if (token) await send("", { name, token });
     else if (Date.now() - Date.parse(signedInAt) > freshSeconds * 1000) {
       setNeedsToken(true);
       throw new Error("You signed in a while ago, so enter the operator token again.");
     }
-    const { url } = await callApi("/people", { name: operator, roles: ["admin"] });
+    const { url } = await callApi("/people", { name, roles: ["admin"] });
     await send("/invitation", { invitation: new URLSearchParams(new URL(url).hash.slice(1)).get("invitation"), password });
     onSignedIn();
   });
   return h(
     "form",
     { className: "step-test", method: "post", onSubmit: create },
-    h("input", { hidden: true, readOnly: true, value: operator, autoComplete: "username" }),
+    field("Account name", { name: "name", maxLength: 64, defaultValue: operator, autoComplete: "username", autoCapitalize: "none" }),
     field("New password (12 characters or more)", { name: "password", type: "password", minLength: 12, autoComplete: "new-password" }),
     needsToken && field("Operator token", { name: "token", type: "password", autoComplete: "off", autoFocus: true }),
     button("Create my account", "primary"),
     problem,
+    needsToken && h("p", { className: "muted" }, ...linkAdvice()),
   );
 }
 
@@ -196,8 +202,30 @@ export function Arrival({ checklist, children }) {
   const [attempt, problem] = useAttempts("arrival-refusal");
   const [invitation, setInvitation] = useState(null);
   const [phone, setPhone] = useState(null);
+  const [isSigningIn, setIsSigningIn] = useState(false);
   const incidents = useHref("/ops");
   const checklistPage = useHref(checklist);
+
+  // A link that is pasted into a tab which shows this page changes only the fragment.
+  useEffect(() => {
+    const signInByLink = () => {
+      const code = new URLSearchParams(location.hash.slice(1)).get("sign-in");
+      if (!code) return;
+      history.replaceState(history.state, "", location.pathname);
+      setIsSigningIn(true);
+      attempt(async () => {
+        await send("/link", { code }).catch(async (error) => {
+          if ((await send("", undefined, "GET")).name) return; // This browser has used the link before.
+          setIsSigningIn(false);
+          throw error;
+        });
+        startAnew(incidents);
+      })();
+    };
+    signInByLink();
+    addEventListener("hashchange", signInByLink);
+    return () => removeEventListener("hashchange", signInByLink);
+  }, []);
 
   useEffect(() => {
     const linked = new URLSearchParams(location.hash.slice(1));
@@ -218,6 +246,7 @@ export function Arrival({ checklist, children }) {
     })();
   }, []);
 
+  if (isSigningIn) return h("div", { className: "console" }, h("p", { role: "status" }, "Signing you in…"), problem);
   // The code is sent only after a tap, so that a scanner's preview does not use it up.
   if (phone) {
     const next = location.pathname + location.search === checklistPage ? checklistPage : incidents;

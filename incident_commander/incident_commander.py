@@ -7,7 +7,6 @@ import logging
 from collections.abc import AsyncIterator
 
 from .core.access import require_safe_bind
-from .core.access.open_reading import warn_of_open_reading
 from .server.composition import build_commander, open_worker
 from .server.operating.logs import configure_logs
 from .server.operating.saved_settings import warn_of_open_intake
@@ -51,7 +50,7 @@ async def services() -> AsyncIterator[None]:
     The services do not run during Reflex's compile step, which also imports this module.
     """
     require_safe_bind(settings.host, commander.token)
-    for warning in (*await warn_of_open_intake(settings), *warn_of_open_reading(settings)):
+    for warning in await warn_of_open_intake(settings):
         logging.getLogger(__name__).warning(warning)
     recordings = Recordings(DemoRuns(), RecordingsAndDemos(settings.recordings_dir))
     prepare_routes(commander.api)

@@ -52,6 +52,7 @@ class DemoRun(Value):
         started_at: When the run was started, in wall-clock time.
         clock_at: The current simulated time, if time advances only on request.
         pacing: How the response is slowed down, or None if it runs without pauses.
+        by_visitor: Whether it was started by somebody who was not signed in.
     """
 
     id: RunId
@@ -68,6 +69,17 @@ class DemoRun(Value):
     ended: bool = False
     # Not serialised when None, so that recordings keep their digest.
     pacing: Pacing | None = Field(default=None, exclude_if=lambda pacing: pacing is None)
+    by_visitor: bool = Field(default=False, exclude_if=lambda by_visitor: not by_visitor)
+
+    @property
+    def is_quiet(self) -> bool:
+        """Whether the run notifies nobody."""
+        return self.by_visitor or (self.pacing is not None and self.pacing.quiet)
+
+    @property
+    def is_open_to_visitors(self) -> bool:
+        """Whether visitors may watch the run, because it involves none of the team's people, channels or monitoring."""
+        return self.is_quiet and self.approver == "modelled" and not self.external_alerting
 
 
 class JournalEntry(Value):

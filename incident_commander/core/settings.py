@@ -613,16 +613,15 @@ class Settings(BaseSettings):
     )
     operator_token: SecretStr | None = Field(
         default=None,
-        description="The shared token that gives admin rights. If unset, the first start creates a token and shows it.",
+        description="The shared token that gives admin rights. If unset, the first start in a terminal creates one.",
     )
     api_token: SecretStr | None = Field(
         default=None, description="The token that the commands `mcp` and `scenario run --server` send to the server."
     )
-    anonymous: Literal["viewer", "public", "none"] = Field(
-        default="viewer",
-        description="What visitors can see without signing in: everything (`viewer`), only the demo and public "
-        "incidents (`public`), or nothing (`none`). If it is not set and other machines can reach the server, visitors "
-        "see incidents without log lines, diffs and a model's text.",
+    anonymous: Literal["demo", "viewer", "public", "none"] = Field(
+        default="demo",
+        description="What visitors can do without signing in: run and watch demo incidents (`demo`), read everything "
+        "(`viewer`), see only the recordings and public incidents (`public`), or nothing (`none`).",
     )
     browser_editing: Literal["all", "basic", "off"] | None = Field(
         default=None,

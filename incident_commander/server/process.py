@@ -11,6 +11,8 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from incident_commander.core.files.private_files import open_atomic_file
+
 KEEP_ALIVE_SECONDS = 620
 """How long the server keeps an idle connection open.
 
@@ -20,6 +22,7 @@ return a 502. The longest common timeout is 600 seconds (Google's load balancer)
 STOP_SECONDS = 13
 """How long the server's worker may take to stop before it is killed."""
 _INSTALLATION_ID = "installation-id"
+_PORT = "port"
 _OPEN_FILES = 10_240
 MAX_CONNECTIONS = _OPEN_FILES - 2_048
 """The maximum number of open connections, including idle ones. Some file descriptors are reserved for other work."""
@@ -76,6 +79,19 @@ def hold_process_lock(path: Path) -> Iterator[None]:
 def has_installation_id(data_dir: Path) -> bool:
     """Return whether a server has run with this data folder."""
     return os.path.exists(data_dir / _INSTALLATION_ID)
+
+
+def remember_port(data_dir: Path, port: int) -> None:
+    """Note the port that `up` serves on, so that a command can print links without knowing its options."""
+    if read_remembered_port(data_dir) != port:
+        with open_atomic_file(data_dir / _PORT) as file:
+            file.write(str(port).encode())
+
+
+def read_remembered_port(data_dir: Path) -> int | None:
+    """Return the port that `up` last served this data folder on, or None if it never has."""
+    path = data_dir / _PORT
+    return int(path.read_text()) if path.exists() else None
 
 
 def ensure_installation_id(data_dir: Path) -> str:

@@ -56,6 +56,7 @@ class Server:
             "IC_OPERATOR_TOKEN": TOKEN,
             "IC_DEMO_SECONDS": "0",
             "IC_ALERT_ACCESS": "anybody",
+            "IC_ANONYMOUS": "viewer",  # test_visitor.py has the default.
         }
         self._running: ProcessGroup | None = None
 

@@ -6,7 +6,8 @@
 | A `text` block | waits until a terminal has shown it |
 | A quotation | waits until the page shows each of its paragraphs |
 | Open `<URL>`, press `**Button**`, select `**Link**` | does that in the browser |
-| Enter `text` as the `**Label**`, paste the token into `**Label**` | fills in the field |
+| Open the link | opens the sign-in link that a terminal has shown |
+| Enter `text` as the `**Label**` | fills in the field |
 | Any other `**text**` | waits until the page shows it |
 | Press Ctrl-C | interrupts the servers, and checks that they leave no process behind |
 
@@ -18,7 +19,7 @@ import re
 import signal
 import sys
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from playwright.sync_api import Browser, Locator, Page, expect
@@ -26,11 +27,12 @@ from playwright.sync_api import Browser, Locator, Page, expect
 from tests.e2e.conftest import START_SECONDS, Viewer
 from tests.example_shop import copy_shop
 from tests.running import REPOSITORY, ProcessGroup, wait_until
+from tests.terminal import recorded_terminal
 
 _STEP = re.compile(
     r"^```sh\n(?P<run>.*?)^```|^```text\n(?P<printed>.*?)\n```|^> (?P<shown>[^\n]+)"
     r"|\bOpen\s<(?P<open>http[^>]+)>|\b[Pp]ress\s\*\*(?P<press>.+?)\*\*|\b[Ss]elect\s\*\*(?P<select>.+?)\*\*"
-    r"|\bEnter\s(?P<enter>`[^`]+`\sas\sthe\s\*\*.+?)\*\*|\bpaste\sthe\stoken\sinto\s\*\*(?P<paste>.+?)\*\*"
+    r"|\bEnter\s(?P<enter>`[^`]+`\sas\sthe\s\*\*.+?)\*\*|\bOpen\sthe\s(?P<link>link)"
     r"|(?P<interrupt>Press\sCtrl-C)|\*\*(?P<named>.+?)\*\*|^```(?P<unknown>\w*)",
     re.MULTILINE | re.DOTALL,
 )
@@ -49,6 +51,7 @@ class Reader:
         self.clone = clone
         self.viewer = Viewer(browser, "")
         self.terminals: list[ProcessGroup] = []
+        self.devices = ExitStack()
         self.page: Page
         self._replacements = replacements
 
@@ -66,10 +69,11 @@ class Reader:
 
     def _run(self, commands: str) -> None:
         # The trap keeps the shell alive after Ctrl-C, so that it reports the status.
-        script = f"trap : INT\n(set -e\n{commands})\necho {_EXITED}$?"
-        environment = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))}
         log = self.clone.parent / f"terminal-{len(self.terminals) + 1}.log"
-        terminal = ProcessGroup(["bash", "-c", script], log=log, cwd=self.clone, env=environment)
+        device = self.devices.enter_context(recorded_terminal(log))
+        script = f"exec >{device} 2>&1\ntrap : INT\n(set -e\n{commands})\necho {_EXITED}$?"
+        environment = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))}
+        terminal = ProcessGroup(["bash", "-c", script], log=log, cwd=self.clone, env=environment | {"NO_COLOR": "1"})
         self.terminals.append(terminal)
         wait_until(lambda: re.search(f"{_EXITED}|Ctrl-C stops it", log.read_text()), START_SECONDS, commands)
         assert not re.search(f"{_EXITED}[^0]", log.read_text()), terminal.log_tail()
@@ -103,9 +107,12 @@ class Reader:
         value, label = instruction.split("`")[1], instruction.partition("**")[2]
         self._in_front().get_by_label(label, exact=True).fill(value)
 
-    def _paste(self, label: str) -> None:
-        (token,) = re.findall(r"Operator token: +(\S+)", "".join(each.log.read_text() for each in self.terminals))
-        self._in_front().get_by_label(label, exact=True).fill(token)
+    def _link(self, _: str) -> None:
+        def find_links() -> list[str]:
+            return re.findall(r"(http\S+#sign-in=\S+)\n", "".join(shown.log.read_text() for shown in self.terminals))
+
+        self._open(wait_until(find_links, START_SECONDS, "a sign-in link")[-1])
+        self.page.wait_for_url("**/ops")
 
     def _interrupt(self, _: str) -> None:
         assert self.viewer.errors == []
@@ -140,6 +147,7 @@ def reader(folder: Path, browser: Browser, replacements: Mapping[str, str]) -> I
         for terminal in somebody.terminals:
             terminal.stop()
             print(terminal.log_tail())
+        somebody.devices.close()
 
 
 def _pattern(expected: str) -> re.Pattern[str]:

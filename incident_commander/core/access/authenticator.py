@@ -15,6 +15,8 @@ from .token import MAX_TOKEN_LENGTH, KeptToken, TokenSource, hash_token
 MAX_NAME_LENGTH = 64
 _ALL = Rights.everywhere(*RIGHTS)
 MAKE_ONE = 'run "incident-commander operator-token --new" on the server, or set IC_OPERATOR_TOKEN and restart'
+_NO_TOKEN = hash_token("")
+"""The proof of a session that began while there was no operator token. No token is empty, so none has this hash."""
 _FIND_IT = (
     "copy it from the terminal in which the server was first started, or create a new one with "
     '"incident-commander operator-token --new"'
@@ -85,9 +87,7 @@ class Authenticator:
             TokenUnusable: The stored hash of the token cannot be read.
         """
         if not token:
-            raise Unauthenticated(
-                "token", "this needs the operator token", "use the token that was shown at the first start"
-            )
+            raise Unauthenticated("token", "this needs the operator token", _FIND_IT)
         held, shown = self._held(), hash_token(token[: MAX_TOKEN_LENGTH + 1])
         # A created token cannot be guessed, so no visitor at the operator's address can lock it out.
         if not (isinstance(self._token, KeptToken) and hmac.compare_digest(shown, held)):
@@ -97,7 +97,14 @@ class Authenticator:
             remedy = _FIND_IT if isinstance(self._token, KeptToken) else "use the token in IC_OPERATOR_TOKEN"
             raise Unauthenticated("token", "this is not the operator token", remedy)
         self._attempts.succeeded(client)
-        return Operator(_name(name), shown, signed_in_at=datetime.now(UTC))
+        return Operator(validate_operator_name(name), shown, signed_in_at=datetime.now(UTC))
+
+    def admit(self, name: str) -> Operator:
+        """Return the operator for somebody who has proved access to the server, and therefore needs no token.
+
+        Their session ends with the next new token, as those of the token's holders do. Raises TokenUnusable.
+        """
+        return Operator(name, self._token.digest() or _NO_TOKEN, signed_in_at=datetime.now(UTC))
 
     def is_sent_by_operator(self, token: str, client: str) -> bool:
         """Return whether a sender of alerts has presented the operator token.
@@ -129,8 +136,7 @@ class Authenticator:
         Raises:
             TokenUnusable: the stored hash of the token cannot be read.
         """
-        held = self._token.digest()
-        return held is not None and hmac.compare_digest(operator.proof, held)
+        return hmac.compare_digest(operator.proof, self._token.digest() or _NO_TOKEN)
 
     def _held(self) -> Digest:
         held = self._token.digest()
@@ -139,7 +145,8 @@ class Authenticator:
         return held
 
 
-def _name(written: str) -> str:
+def validate_operator_name(written: str) -> str:
+    """Return the name under which an operator acts, without surrounding spaces. Raises Unauthenticated."""
     name = written.strip()
     if not 1 <= len(name) <= MAX_NAME_LENGTH or not name.isprintable():
         raise Unauthenticated(

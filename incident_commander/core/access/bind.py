@@ -22,8 +22,8 @@ def is_loopback(host: str) -> bool:
 def require_safe_bind(host: str, token: TokenSource) -> None:
     """Require an operator token before listening on an address that other machines can reach.
 
-    A token that is created at startup is printed to the output. For a service, that output is often a log that many
-    people can read, or that nobody reads. The token must therefore exist before the server starts.
+    A server creates a token only at a terminal, because a service's output is a log that many people can read. A
+    service therefore needs its token before it starts.
 
     Raises:
         ExposedBind: Other machines can reach `host`, and there is no token.

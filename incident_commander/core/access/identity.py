@@ -24,17 +24,16 @@ from .accounts import (
 )
 from .attempts import CLIENT_BURST, CLIENT_SECONDS, ClientLimit, TooManyAttempts
 from .authenticator import Authenticator, Operator, Unauthenticated
-from .open_reading import is_open_by_default
 from .passwords import is_password
-from .rights import ROLES, BadRole, Forbidden, Rights, parse_roles
+from .rights import BadRole, Forbidden, parse_roles
 from .token import TokenUnusable, hash_token
+from .visitors import build_visitor
 
 log = logging.getLogger(__name__)
 
 NAME_HEADER = "Incident-Commander-Operator"
 SHORT_SESSION = timedelta(hours=12)
 """The lifetime of a session without "Stay signed in". Such a session also ends when the browser is closed."""
-_ANONYMOUS = {"viewer": Rights.everywhere(*ROLES["viewer"]), "public": Rights.everywhere("browse"), "none": Rights()}
 
 
 class Identity:
@@ -47,8 +46,7 @@ class Identity:
         self.settings = settings
         self.accounts = build_accounts(settings, database)
         self.operator_token = operator_token
-        log_access = () if is_open_by_default(settings) else None
-        self.nobody = Operator("", Digest(""), _ANONYMOUS[settings.anonymous], log_access=log_access)
+        self.nobody = build_visitor(settings)
         self._database = database
         self._guesses = ClientLimit(CLIENT_BURST, CLIENT_SECONDS)
 

@@ -48,6 +48,11 @@ def build_account_url(settings: Settings, invitation: str = "") -> str:
     return settings.resolved_public_url() + ACCOUNT_PATH + (f"#invitation={invitation}" if invitation else "")
 
 
+def build_sign_in_url(settings: Settings, code: str) -> str:
+    """Return a sign-in link. Its code is in the fragment, so that no proxy's log contains it."""
+    return f"{build_account_url(settings)}#sign-in={code}"
+
+
 def warn_of_local_link(settings: Settings) -> str:
     """Return a warning if an invitation's link opens only on the server, or else an empty string."""
     if not is_loopback(parse_url_host(settings.resolved_public_url())):
@@ -69,7 +74,7 @@ def warn_of_limited_roles(settings: Settings, roles: Sequence[str]) -> str:
         return ""
     return (
         "This person can still see all services, because everybody can read without signing in. "
-        "To prevent that, set IC_ANONYMOUS=none and restart the server."
+        "To prevent that, remove IC_ANONYMOUS=viewer and restart the server."
     )
 
 

@@ -18,6 +18,7 @@ class AccessRule(Value):
     over: Over = "all"
     limited: bool = False
     personal: bool = False
+    demos: bool = False
     configures: bool = False
     routes: tuple[str, ...] = ()
     handlers: tuple[str, ...] = ()

@@ -77,7 +77,9 @@ class Demos:
             demo = await find_newest_demo(unit)
         return demo.run if demo and demo.is_running else None
 
-    async def start(self, scenario: str = "", *, quiet: bool = False, until_read: bool = False) -> DemoRun | None:
+    async def start(
+        self, scenario: str = "", *, quiet: bool = False, until_read: bool = False, by_visitor: bool = False
+    ) -> DemoRun | None:
         """Start a demo and return its run, or None if a demo is already running. See `Pacing` for the options.
 
         Without a scenario, the next of `CASES` runs.
@@ -93,7 +95,7 @@ class Demos:
             before = (last.run.scenario, last.run.seed) if last else None
             scenario = scenario or CASES[(CASES.index(before) + 1) % len(CASES) if before in CASES else 0][0]
             pacing = Pacing(seconds=self.seconds, quiet=quiet, until_read=until_read)
-            run = await self.company.start(scenario, SEEDS.get(scenario), pacing=pacing)
+            run = await self.company.start(scenario, SEEDS.get(scenario), pacing=pacing, by_visitor=by_visitor)
             async with self.database.write() as unit:
                 other = await find_newest_demo(unit)  # another worker may have been quicker
                 if first := not (other and other.is_running):

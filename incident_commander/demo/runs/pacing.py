@@ -54,6 +54,7 @@ async def apply_pacing(database: Database, context: StageContext, part: str) -> 
     async with database.read() as unit:
         run = await unit.practice.get(context.incident.practice_run)
     if run.pacing is None:
+        context.quiet = run.is_quiet
         return context
     slowed = _PacedContext(database, context, part, run)
     await slowed.pause(_AT_START.get(context.stage, 0), plot=True)
@@ -67,7 +68,7 @@ class _PacedContext(StageContext):
         self._clock = context.environment.clock
         environment = replace(context.environment, clock=_PacedClock(self._clock, self._advance_to))
         super().__init__(database, environment, context.record, context.stage, context.began_at, context.round, part)
-        self.quiet = run.pacing is not None and run.pacing.quiet
+        self.quiet = run.is_quiet
         self._run, self._scale = run.id, _scale(run, self.stage)
         self._seconds_left = _WHILE_TIME_PASSES.get(self.stage, (0,))[0]
         self._resumed = time.perf_counter()

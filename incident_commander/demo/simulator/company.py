@@ -159,6 +159,7 @@ class DemoCompany:
         approver: ApproverKind = "modelled",
         faults: Mapping[Voter, VoterFault] | None = None,
         pacing: Pacing | None = None,
+        by_visitor: bool = False,
     ) -> DemoRun:
         """Start a run and simulate its history before the fault. A scenario or seed of None is chosen at random.
 
@@ -189,6 +190,7 @@ class DemoCompany:
             started_at=self._wall(),
             clock_at=opened_at,
             pacing=pacing,
+            by_visitor=by_visitor,
         )
         await self._runs.add(run)
         if self._leads:

@@ -54,6 +54,11 @@ async def set_kill_switch(unit: Unit, on: bool, by: str, reason: str, now: datet
     return thrown
 
 
-def describe_kill_switch_block(switch: KillSwitch) -> str:
-    """Return the reason why actions are blocked, or an empty string while the switch is off."""
-    return f"the kill switch is on ({switch.by}: {switch.reason})" if switch.on else ""
+def describe_kill_switch_block(switch: KillSwitch, *, in_demo: bool = False) -> str:
+    """Return the reason why actions are blocked, or an empty string while the switch is off.
+
+    Visitors can read a demo incident, so it does not say who turned the switch on, or why.
+    """
+    if not switch.on:
+        return ""
+    return "the kill switch is on" if in_demo else f"the kill switch is on ({switch.by}: {switch.reason})"

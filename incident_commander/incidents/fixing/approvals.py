@@ -320,7 +320,8 @@ class Approvals:
 
     async def _pending(self, unit: Unit, incident: Incident) -> tuple[IncidentRecord, PendingApproval] | None:
         """Return an incident's record and its request as it was made, or None if no request is waiting."""
-        if await unit.practice.is_quiet(incident.practice_run):
+        run = await unit.practice.find(incident.practice_run)
+        if run is not None and run.is_quiet and run.approver == "modelled":
             return None  # the simulated operator answers it
         record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
         denials = {

@@ -12,7 +12,7 @@ from incident_commander.core.access.attempts import ClientLimit
 from incident_commander.core.access.identity import Identity
 from incident_commander.core.access.rights import Forbidden, Right, Rights, find_lowest_role
 from incident_commander.core.access.rules import AccessRule
-from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.base import Digest, IncidentId, RunId
 from incident_commander.core.configuration.permission import explain_all_editing_off
 from incident_commander.core.fixes.drill import is_drill_id
 from incident_commander.core.fixes.manual import find_silenced_service
@@ -77,6 +77,7 @@ class Permission:
                 allowed, needed = who.has_account, "a sign-in with your own account, not a token"
             case right:
                 allowed = await self._allows(who.rights, right, rule, fields)
+                allowed = allowed or await self._allows_as_demo(who.rights, rule, fields)
                 needed = f"the role {find_lowest_role(right)}{_FOR.get(rule.over, '')}"
         if not allowed and not who.name:
             raise Unauthenticated("token", "this needs the operator token or an account", "sign in, or send a token")
@@ -88,17 +89,39 @@ class Permission:
             raise TooManyRuns(f"you have started too many simulated runs; try again in {wait} s")
 
     @contextlib.asynccontextmanager
-    async def place_for_a_run(self, who: Operator) -> AsyncIterator[None]:
-        """Reserve a slot while a demo run starts.
+    async def place_for_a_run(self, who: Operator, *, involves_team: bool = False) -> AsyncIterator[None]:
+        """Reserve a slot while a demo run starts. Anonymous visitors can use only half the slots.
 
-        Anonymous visitors can use only half the slots. Raises TooManyRuns.
+        Args:
+            involves_team: Whether the run needs a person's approval, or alerts from the team's own monitoring.
+
+        Raises:
+            TooManyRuns: There is no free slot.
+            Unauthenticated: The run involves the team, which this visitor may not see.
         """
+        if involves_team and not (who.is_signed_in or who.rights.has("read")):
+            problem = "a demo with a person's approval or with external alerts needs a sign-in"
+            raise Unauthenticated("token", problem, "sign in, or send a token")
         max_runs = self.identity.settings.practice_runs * (2 if who.name else 1)
         async with self._starting:
             async with self._database.read() as unit:
                 if len(await unit.practice.active()) >= max_runs:
                     raise TooManyRuns(f"{max_runs} demo runs are in progress, which is the limit; wait for one to end")
             yield
+
+    async def _allows_as_demo(self, rights: Rights, rule: AccessRule, read: Callable[[], Awaitable[Fields]]) -> bool:
+        """Return whether a request is only about a demo run that everybody who can start demos may watch."""
+        if not (rule.demos and rights.has("practise")):
+            return False
+        fields = await read()
+        written = str(fields.get("incident" if rule.over == "incident" else "run") or "")
+        if not written.isprintable():
+            return False
+        async with self._database.read() as unit:
+            if rule.over != "incident":
+                return await unit.practice.is_open_to_visitors(RunId(written))
+            incident = await unit.incidents.find(IncidentId(written))
+            return incident is not None and await unit.practice.is_open_to_visitors(incident.practice_run)
 
     async def _allows(
         self, rights: Rights, right: Right, rule: AccessRule, read: Callable[[], Awaitable[Fields]]

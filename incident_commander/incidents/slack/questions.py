@@ -11,7 +11,7 @@ from pydantic import BaseModel
 
 from incident_commander.core.base import Digest, IncidentId, JsonObject, UtcDatetime
 from incident_commander.core.oncall.message_text import MessageText
-from incident_commander.core.store import Database
+from incident_commander.core.store import Database, Unit
 from incident_commander.core.store.keys import KeyFamily, ValueKey
 from incident_commander.core.store.upkeep.outage import retry_during_outage
 from incident_commander.core.utilities.activity import wait_for_event
@@ -135,7 +135,7 @@ class SlackAsking:
                 last = await unit.values.get(key)
                 if key.name in self._rejected or (last and last.requested_at in (None, asked.requested_at)):
                     continue
-                if await is_held_back(unit, asked.incident_id, now):
+                if await is_held_back(unit, asked.incident_id, now) or await _is_quiet_demo(unit, asked):
                     continue
             await asyncio.sleep(pause_seconds)
             pause_seconds = self._pause_seconds
@@ -165,3 +165,7 @@ class SlackAsking:
             await unit.values.put(key, _PostedRequest(plan=asked.plan, requested_at=asked.requested_at))
             if posted is not None:
                 await link_thread(unit, posted, asked.incident_id)
+
+
+async def _is_quiet_demo(unit: Unit, asked: PendingApproval) -> bool:
+    return asked.simulated and await unit.practice.is_quiet((await unit.incidents.get(asked.incident_id)).practice_run)

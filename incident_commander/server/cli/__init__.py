@@ -23,6 +23,7 @@ _COMMANDS = {
         ".operator_token:operator_token",
         "Show whether an operator token exists, or create a new one with --new.",
     ),
+    "sign-in": (".sign_in:sign_in", "Print a link that signs you in as an admin."),
     "kill-switch": (".operations.kill_switch:kill_switch", "Show the kill switch, or turn it on or off."),
     "people": (".people:app", "Manage accounts, invitations and roles."),
     "alerts": (

@@ -1,5 +1,7 @@
-"""Tells the person who ran `up` when the server is ready, and where its pages are."""
+"""Tells the person who ran `up` when the server is ready, where its pages are, and how to sign in."""
 
+import asyncio
+import sys
 import time
 import urllib.error
 import urllib.request
@@ -7,10 +9,18 @@ from http import HTTPStatus
 
 import typer
 
+from incident_commander.core.access.overview import build_sign_in_url
+from incident_commander.core.access.sign_in_links import create_sign_in_code
+from incident_commander.core.configuration.origins import find_program_command
 from incident_commander.core.settings import Settings
 from incident_commander.web.ui.hosting.cache import BuildFailed, get_cache_folder
 
 from ..manual.build import ensure_manual_built
+from .installed import open_database
+from .sign_in import find_user_name
+
+MAX_DATABASE_SECONDS = 60
+"""How long the link that signs in waits for the database, which may be migrating."""
 
 
 def announce_when_ready(settings: Settings) -> None:
@@ -38,6 +48,7 @@ def announce_when_ready(settings: Settings) -> None:
         f"  alerts: point Alertmanager's webhook at {address}/api/alerts/alertmanager, with the secret from Setup\n"
         "Ctrl-C stops it.\n"
     )
+    typer.echo(_explain_sign_in(settings))
     build_manual(settings)
 
 
@@ -47,6 +58,25 @@ def build_manual(settings: Settings) -> None:
         ensure_manual_built(get_cache_folder(settings))
     except BuildFailed as error:
         typer.echo(f"{error}\nThe manual will be served without search.", err=True)
+
+
+def _explain_sign_in(settings: Settings) -> str:
+    """Return a link that signs in, or the command that prints one if the output is not a terminal, but a log."""
+    command = f"`{find_program_command()} sign-in`"
+    if not sys.stdout.isatty():
+        return f"To sign in as an admin, run {command} on this machine, and open the link that it prints.\n"
+    deadline = time.monotonic() + MAX_DATABASE_SECONDS
+    while _status_of(f"http://{settings.local_address}/health/ready") != HTTPStatus.OK:
+        if time.monotonic() > deadline:
+            return f"The database is not ready. When it is, {command} prints a link that signs you in.\n"
+        time.sleep(0.2)
+    link = build_sign_in_url(settings, asyncio.run(_create_code(settings)))
+    return f"Open this link to sign in. It works once, for 15 minutes, and {command} prints a new one.\n\n  {link}\n"
+
+
+async def _create_code(settings: Settings) -> str:
+    async with open_database(settings) as database:
+        return await create_sign_in_code(database, find_user_name())
 
 
 def _status_of(url: str) -> int | None:

@@ -282,8 +282,6 @@ def _print_next_steps(settings: Settings, folder: Path, written: Sequence[Starte
         for each in written:
             path = json.dumps(str((folder / each.name).resolve()), ensure_ascii=False)
             typer.echo(f"{get_setting_variable(each.setting)}={path}")
-    if not settings.is_given("anonymous"):
-        typer.echo("\nTo require a sign-in, add this line to .env and restart the server:\n\nIC_ANONYMOUS=none")
     origin = settings.backend_url.rstrip("/") or settings.resolved_public_url()
     typer.echo(
         "\nTo send alerts, merge this into alertmanager.yml and reload Alertmanager. Use the secret that "

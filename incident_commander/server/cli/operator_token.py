@@ -25,7 +25,7 @@ def operator_token(
         typer.echo(f"This token is for the server whose data folder is {settings.data_dir.resolve()}.", err=True)
         typer.echo(format_new_token_message(kept.make()))
     elif (made_at := kept.made_at()) is None:
-        typer.echo("there is no operator token yet; the first `up`, or --new, creates one and shows it")
+        typer.echo("there is no operator token yet; create one with --new")
     else:
         typer.echo(
             f"an operator token was created at {made_at:%Y-%m-%d %H:%M:%S} UTC; only its hash is stored, in {kept.path}"
@@ -36,7 +36,6 @@ def format_new_token_message(token: str) -> str:
     """Return the message that shows a new operator token."""
     return (
         f"\nOperator token:  {token}\n"
-        "Keep it: it is shown only once, and only its hash is stored. You need it for setup, approvals, the kill\n"
-        "switch, trust levels, faults and resets. If it is lost or leaked, create a new one with\n"
-        f"`{find_program_command()} operator-token --new`.\n"
+        "It gives admin rights to programs and browsers. Keep it, because it is shown only once. If it is lost or\n"
+        f"leaked, create a new one with `{find_program_command()} operator-token --new`.\n"
     )

@@ -1,5 +1,7 @@
 """Runs the checks of `up`, and prepares the data folder and the first operator token."""
 
+import sys
+
 import typer
 
 from incident_commander.core.access import KeptToken, find_token_source
@@ -10,7 +12,7 @@ from incident_commander.core.store.upkeep.dump import is_unused
 from ..operating.data_folder import prepare_data_folder
 from ..operating.preflight import describe_ignored_settings
 from ..operating.startup import prepare_start, read_server_settings, wait_for_port
-from ..process import has_installation_id
+from ..process import has_installation_id, remember_port
 from .operator_token import format_new_token_message
 
 _LOST_DATA = (
@@ -32,8 +34,12 @@ def check_start(host: str, port: int) -> None:
     if problem := wait_for_port(checked):  # or another server on that port would be mistaken for the new one
         typer.echo(problem, err=True)
         raise SystemExit(1)
-    # The token is shown only once, so it is not created by a start that fails.
-    if isinstance(token, KeptToken) and (made := token.make_first()) is not None:
+    try:
+        remember_port(settings.data_dir, port)
+    except OSError as error:  # A full disk must not keep the server from paging.
+        typer.echo(f"The port could not be stored in the data folder: {error.strerror}.", err=True)
+    # The token is shown only once, so it is not created by a start that fails, or whose output goes to a log.
+    if isinstance(token, KeptToken) and sys.stdout.isatty() and (made := token.make_first()) is not None:
         typer.echo(format_new_token_message(made))
 
 

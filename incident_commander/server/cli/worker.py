@@ -8,7 +8,6 @@ import signal
 import typer
 import uvicorn
 
-from incident_commander.core.access.open_reading import warn_of_open_reading
 from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.core.texts.urls import remove_address_brackets
 from incident_commander.web.ui.hosting.proxy import BehindProxy
@@ -38,7 +37,7 @@ def worker(
     )
     configure_logs(settings)
     open_intake = asyncio.run(warn_of_open_intake(settings))
-    for warning in (*describe_ignored_settings(), *open_intake, *warn_of_open_reading(settings)):
+    for warning in (*describe_ignored_settings(), *open_intake):
         _log.warning(warning)
     settings = prepare_start(settings, invalid)
     if problem := wait_for_port(settings):

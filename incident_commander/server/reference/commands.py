@@ -18,7 +18,7 @@ _GUIDES = {
     "how-to/setup.md": ("init",),
     "running/install.md": ("up", "build-pages"),
     "running/operating.md": ("worker", "backup", "restore", "secret-key", "doctor", "migrate"),
-    "running/sign-in.md": ("operator-token", "people"),
+    "running/sign-in.md": ("sign-in", "operator-token", "people"),
     "running/deploy.md": ("deploy",),
     "how-to/sender-files.md": ("alerts",),
     "how-to/paging.md": ("notify",),

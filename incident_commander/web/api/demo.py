@@ -26,7 +26,8 @@ class DemoRequest(BaseModel):
     """A request to start a demo scenario. All fields are optional.
 
     An empty request starts the demo, which plays on the /ops page in about 45 seconds. The demo switches to full speed
-    as soon as a program reads incidents or a run's report through this API.
+    as soon as a program reads incidents or a run's report through this API. A run that is started without a token
+    notifies nobody.
 
     Attributes:
         pace: Simulated seconds per real second. If null, simulated time stops while the agents compute.
@@ -81,7 +82,7 @@ def build_demo_router(services: ApiServices, permission: Permission) -> APIRoute
         "/api/incidents/demo",
         status_code=202,
         response_model=DemoStarted,
-        responses={code: {"model": Problem} for code in (400, 413, 422, 429, 503)},
+        responses={code: {"model": Problem} for code in (400, 401, 413, 422, 429, 503)},
         summary="Start a demo run",
         openapi_extra=build_model_body_schema(DemoRequest, required=False),
     )
@@ -92,10 +93,12 @@ def build_demo_router(services: ApiServices, permission: Permission) -> APIRoute
             raise Refused(
                 422, "scenario", wanted.scenario, "there is no such scenario", f"choose one of {', '.join(names)}"
             )
+        by_visitor, demos = not request.user.is_signed_in, services.operations.demos
+        involves_team = wanted.approver == "person" or wanted.external_alerting
         try:
-            async with permission.place_for_a_run(request.user):
+            async with permission.place_for_a_run(request.user, involves_team=involves_team):
                 is_demo = not wanted.model_fields_set or (wanted.watch and wanted.model_fields_set == {"watch"})
-                shown = await services.operations.demos.start(until_read=not wanted.watch) if is_demo else None
+                shown = await demos.start(until_read=not wanted.watch, by_visitor=by_visitor) if is_demo else None
                 run = shown or await services.operations.start_scenario(
                     wanted.scenario,
                     wanted.seed,
@@ -104,6 +107,7 @@ def build_demo_router(services: ApiServices, permission: Permission) -> APIRoute
                     approver=wanted.approver,
                     faults=wanted.faults,
                     watched=wanted.watch,
+                    by_visitor=by_visitor,
                 )
         except ValueError as error:
             raise Refused(422, "body", wanted.scenario, str(error), f"scenarios are {', '.join(names)}") from error

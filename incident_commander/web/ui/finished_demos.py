@@ -4,9 +4,12 @@ from pathlib import Path
 
 from cachetools import LRUCache
 
+from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import IncidentId
+from incident_commander.core.store import Database
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording
 
+from ..views.limited import Within
 from ..views.pages.moved import INCIDENT_ID
 from ..views.recording.folder import RecordingsFolder
 from ..views.recording.recorder import record_finished_demo
@@ -22,7 +25,7 @@ class RecordingsAndDemos(RecordingsFolder):
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
-        self._demos = LRUCache[str, Recording](MAX_CACHED_DEMOS)
+        self._demos = LRUCache[tuple[str, Within], Recording](MAX_CACHED_DEMOS)
 
     async def open(self, name: str) -> Recording:
         """Read one recording. A demo incident is shown only to those who may read it on /ops.
@@ -33,9 +36,17 @@ class RecordingsAndDemos(RecordingsFolder):
         """
         if not INCIDENT_ID.fullmatch(name):
             return await super().open(name)
-        viewer = CALLER.get(None)
-        if viewer is None or viewer.rights.within("read") is not None:
-            raise UnreadableRecording("you may not read demo incidents; sign in with a role for all services")
-        if name not in self._demos:
-            self._demos[name] = await record_finished_demo(get_running_services().operations, IncidentId(name))
-        return self._demos[name]
+        operations, viewer = get_running_services().operations, CALLER.get(None)
+        rights = viewer.rights if viewer else Rights()
+        if not rights.has("read") and not (rights.has("practise") and await _is_open(operations.database, name)):
+            raise UnreadableRecording("you may not read this incident; sign in with a role for all services")
+        within = None if rights.has("read") else ()
+        if (name, within) not in self._demos:
+            self._demos[name, within] = await record_finished_demo(operations, IncidentId(name), within)
+        return self._demos[name, within]
+
+
+async def _is_open(database: Database, name: str) -> bool:
+    async with database.read() as unit:
+        incident = await unit.incidents.find(IncidentId(name))
+        return incident is not None and await unit.practice.is_open_to_visitors(incident.practice_run)

@@ -12,6 +12,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import tzinfo
+from functools import partial
 from itertools import count
 from typing import Protocol, cast
 
@@ -98,7 +99,7 @@ class Broadcaster:
         self._rooms: dict[PageAddress, _Room] = {}
         self._room_of: dict[str, str] = {}
         self._bars: dict[tuple[tuple[str, ...] | None, tzinfo], _Room] = {}
-        self._dashboards: dict[tuple[tuple[str, ...] | None, bool, LogAccess, tzinfo], _Room] = {}
+        self._dashboards: dict[tuple[tuple[str, ...] | None, bool, bool, LogAccess, tzinfo], _Room] = {}
         self._changed = asyncio.Event()
         self._reading_seconds = 0.0
 
@@ -157,7 +158,7 @@ class Broadcaster:
 
     async def _update(self, address: PageAddress, room: _Room) -> None:
         began, bar = time.monotonic(), self._bars.setdefault((address.within, address.zone), _Room(""))
-        viewers = address.within, address.is_signed_in, address.log_access, address.zone
+        viewers = address.within, address.is_signed_in, address.sees_demos, address.log_access, address.zone
         dashboard = self._dashboards.setdefault(viewers, _Room("")) if address.page == "list" else None
         try:
             with use_reader_zone(address.zone), limit_logs_to(address.log_access):
@@ -166,7 +167,13 @@ class Broadcaster:
                 if dashboard:
                     async with dashboard.lock:
                         await _read(
-                            dashboard, lambda: self.pages.dashboard(address.within, is_signed_in=address.is_signed_in)
+                            dashboard,
+                            partial(
+                                self.pages.dashboard,
+                                address.within,
+                                is_signed_in=address.is_signed_in,
+                                sees_demos=address.sees_demos,
+                            ),
                         )
             trouble = ""
         except Exception as error:  # one page must not stop the updates of the others

@@ -147,6 +147,7 @@ def build_allowed_address(path: str, query: Mapping[str, str]) -> PageAddress | 
         within=rights.within("read"),
         is_signed_in=who.is_signed_in,
         log_access=who.log_access,
+        sees_demos=rights.has("practise"),
     )
     return address if address.is_allowed and (rights.has_somewhere("browse") or rights.has_somewhere("read")) else None
 

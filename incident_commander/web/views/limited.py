@@ -3,11 +3,13 @@
 It hides the Kubernetes defects of other services, and the input that was sent to the model. From readers who are not
 signed in, it hides the link to the call, the briefs of fixes, and all text of a model that could read the diffs of
 files on hosts. Neither kind of reader sees the silences that an acknowledgement records.
+
+A visitor who watches a demo incident sees neither people's notes, nor what was found in the team's own documents.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
-from incident_commander.core.base import Value
+from incident_commander.core.base import JsonObject, Value
 from incident_commander.core.diagnosis.findings import Defect, Diagnosis, Hypothesis
 from incident_commander.core.event import Event
 from incident_commander.core.fixes.followed import hide_brief
@@ -24,6 +26,7 @@ from incident_commander.core.llm.investigation import (
 )
 from incident_commander.core.llm.model_text import STEP_TITLES, conceal_model_text
 from incident_commander.core.llm.opinion import build_model_opinion
+from incident_commander.core.llm.requests import AiAnswers
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts.model_texts import WITHHELD, prepare_opinion_for_message, remove_untrusted_name
 from incident_commander.diagnosis.call_graph import find_service_names_in_text
@@ -64,6 +67,8 @@ def _investigation_for_messages(
 
 def redact_events(events: Sequence[Event], within: Within, *, is_signed_in: bool = False) -> tuple[Event, ...]:
     """Redact event data that the reader is not allowed to see. A redacted event no longer matches its hash."""
+    if within is not None and not within:
+        events = list(_keep_simulated_part(events))
     if within is not None or not is_signed_in:
         events = [_hide_silences(_hide_written_fix(event)) for event in events]
     shown = events if is_signed_in else (hide_brief(_hide_call(_without_diffs(event))) for event in events)
@@ -87,6 +92,23 @@ def redact_diagnosis(diagnosis: Diagnosis, within: Within) -> Diagnosis:
     )
     causes = (_hypothesis(each, within) for each in shown)
     return diagnosis.updated({"hypotheses": tuple(causes), "blast_radius": tuple(radius), "side_notes": tuple(notes)})
+
+
+def _keep_simulated_part(events: Sequence[Event]) -> Iterator[Event]:
+    """Yield the events without what people and the team's own AI resources have added to a demo incident."""
+    for event in events:
+        if event.clock != "simulated":
+            yield event
+        elif event.kind == "counsel.given":
+            yield event.updated({"payload": _keep_opinions(AiAnswers.model_validate(event.payload))})
+        elif event.kind != "incident.noted":
+            yield event.updated({"payload": conceal_model_text(event)})
+
+
+def _keep_opinions(answers: AiAnswers) -> JsonObject:
+    """Keep what the AI services made of the alerts. Their errors and models can name an AWS account's resources."""
+    usage = tuple(call.updated({"model": "", "error": "", "fell_back": ""}) for call in answers.usage if not call.error)
+    return AiAnswers(severity=answers.severity, pattern=answers.pattern, usage=usage).model_dump(mode="json")
 
 
 def _hide_written_fix(event: Event) -> Event:

@@ -131,6 +131,7 @@ class Operations:
         approver: ApproverKind = "modelled",
         faults: Mapping[Voter, VoterFault] | None = None,
         watched: bool = False,
+        by_visitor: bool = False,
     ) -> DemoRun:
         """Start a demo run as a durable workflow. An omitted scenario or seed is chosen automatically.
 
@@ -140,6 +141,7 @@ class Operations:
             approver: Who answers approval requests: the modelled operator or a person.
             faults: The fault to inject into each voter that should fail.
             watched: Whether the response pauses, so that a person can follow it.
+            by_visitor: Whether somebody who is not signed in starts it. It then notifies nobody.
 
         Raises:
             ValueError: The scenario, seed or pace is invalid; the message says what is valid.
@@ -155,6 +157,7 @@ class Operations:
             approver=approver,
             faults=faults,
             pacing=pacing,
+            by_visitor=by_visitor,
         )
         await self.lifecycle.practise(run.id)
         return run

@@ -34,7 +34,7 @@ OPEN = {
     *((method, "/v2/heartbeats/{name}/ping") for method in ("POST", "PUT", "PATCH")),
     *(("POST", f"/integrations/v1/{{type}}/{{token}}{rest}") for rest in ("", "/heartbeat")),
     ("POST", "/api/incidents/demo"),
-    *(("POST", f"/api/session{way}") for way in ("", "/invitation", "/oidc", "/oidc/answer", "/phone")),
+    *(("POST", f"/api/session{way}") for way in ("", "/invitation", "/oidc", "/oidc/answer", "/phone", "/link")),
     ("POST", "/api/session/invitation/check"),
     ("DELETE", "/api/session"),
     ("POST", "/api/account/devices/check"),

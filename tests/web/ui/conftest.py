@@ -14,7 +14,7 @@ from incident_commander.web.ui.operator import CALLER
 @pytest.fixture(autouse=True)
 def visitor():
     before = CALLER.set(Operator("", "", Rights.of(["viewer"], {})))
-    services.provide_access(Mock(place_for_a_run=contextlib.nullcontext))
+    services.provide_access(Mock(place_for_a_run=lambda who, **_: contextlib.nullcontext()))
     yield
     services.provide_access(None)
     CALLER.reset(before)

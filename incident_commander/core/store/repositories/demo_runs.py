@@ -43,7 +43,12 @@ class DemoRunRepository(Repository):
     async def is_quiet(self, run_id: RunId | None) -> bool:
         """Return whether notifications are disabled for a run's incidents."""
         run = await self.find(run_id)
-        return run is not None and run.pacing is not None and run.pacing.quiet
+        return run is not None and run.is_quiet
+
+    async def is_open_to_visitors(self, run_id: RunId | None) -> bool:
+        """Return whether there is such a run, and visitors may watch it."""
+        run = await self.find(run_id)
+        return run is not None and run.is_open_to_visitors
 
     async def active(self) -> tuple[DemoRun, ...]:
         """Return the runs that have not ended, oldest first."""

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Iterator
 
-from incident_commander.core.access.open_reading import check_visitor_access
+from incident_commander.core.access.visitors import check_visitor_access
 from incident_commander.core.extensions.platforms import list_platforms
 from incident_commander.core.extensions.status import build_plugin_health_rows
 from incident_commander.core.health import HealthRow

@@ -16,6 +16,7 @@ from incident_commander.core.access.identity import (
 )
 from incident_commander.core.access.phone_codes import redeem_phone_code
 from incident_commander.core.access.rights import RIGHTS, Forbidden, Right
+from incident_commander.core.access.sign_in_links import redeem_sign_in_code
 from incident_commander.core.base import Value
 from incident_commander.core.store.repositories.accounts import Account
 
@@ -60,6 +61,12 @@ class PhoneCode(Value):
     """The account's name and the code, both from the link in a QR code."""
 
     name: str = Field(max_length=256)
+    code: str = Field(max_length=256, repr=False)
+
+
+class SignInCode(Value):
+    """The code in a link that `up` or `sign-in` has printed."""
+
     code: str = Field(max_length=256, repr=False)
 
 
@@ -136,6 +143,11 @@ def build_sessions_router(identity: Identity) -> JsonBodyRouter:
     @router.post("/api/session/invitation", status_code=204, summary="Accept an invitation")
     async def accept(request: Request, asked: Acceptance) -> Response:
         return await begun(request, await identity.accounts.accept(asked.invitation, asked.password))
+
+    @router.post("/api/session/link", status_code=204, summary="Sign in with a link from the server")
+    async def by_link(request: Request, asked: SignInCode) -> Response:
+        name = await redeem_sign_in_code(identity.accounts.database, asked.code)
+        return await begun(request, identity.operator_token.admit(name))
 
     @router.post("/api/session/phone", status_code=204, summary="Sign in with a QR code")
     async def by_code(request: Request, asked: PhoneCode) -> Response:

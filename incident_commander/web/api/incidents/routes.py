@@ -179,6 +179,8 @@ def build_incidents_router(services: ApiServices) -> APIRouter:
     ) -> IncidentPage:
         within = request.user.rights.within("read")
         run = RunId(practice_run) if practice_run else None
+        listed = None if run and within == () else within  # A visitor was admitted for this demo run alone.
+        search = "" if within == () else q  # A search would match people's notes too.
         async with services.database.read() as unit:
             page = await unit.incidents.page(
                 limit=limit,
@@ -186,11 +188,11 @@ def build_incidents_router(services: ApiServices) -> APIRouter:
                 statuses=status,
                 practice=practice,
                 practice_run=run,
-                within=within,
-                search=q,
+                within=listed,
+                search=search,
             )
             total = await unit.incidents.count(
-                statuses=status, practice=practice, practice_run=run, within=within, search=q
+                statuses=status, practice=practice, practice_run=run, within=listed, search=search
             )
             opinions = await load_readable_opinions(
                 unit, page, may_read_model=within is None, is_signed_in=request.user.is_signed_in
@@ -255,10 +257,8 @@ def build_incidents_router(services: ApiServices) -> APIRouter:
         async with services.database.read() as unit:
             await unit.incidents.get(key)
             events = await unit.ledger.page_of_incident(key, after, limit)
-        events = redact_events(events, request.user.rights.within("read"), is_signed_in=request.user.is_signed_in)
-        return Timeline(
-            incident_id=key, events=events, next_after=events[-1].sequence if len(events) == limit else None
-        )
+        shown = redact_events(events, request.user.rights.within("read"), is_signed_in=request.user.is_signed_in)
+        return Timeline(incident_id=key, events=shown, next_after=events[-1].sequence if len(events) == limit else None)
 
     @router.get(
         "/api/incidents/{incident_id}/certificate",

@@ -219,7 +219,7 @@ class SignOut(_Session):
 
 
 class Arrival(_Session):
-    """Accepts an invitation or a QR code, or completes a single sign-on, if the URL has the matching parameters.
+    """Accepts an invitation, a sign-in link or a QR code, or completes a single sign-on, if the URL has one.
 
     Otherwise, the component shows its children. `checklist` is the address that opens after an invitation is accepted.
     """

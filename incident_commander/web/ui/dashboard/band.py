@@ -6,11 +6,32 @@ from incident_commander.core.health import ON_CALL_PATH
 from incident_commander.web.views.pages.address import PATHS
 from incident_commander.web.views.pages.risks import RISKS_TAB
 
+from ..components.dialogs import render_dialog_button
 from ..components.icons import render_icon
-from ..ops.state import LiveState
+from ..ops.state import HIDES_REAL_INCIDENTS, LiveState
 
 
 def render_status_band() -> rx.Component:
+    """Render the current situation, or tell a visitor that it needs a sign-in."""
+    return rx.cond(HIDES_REAL_INCIDENTS, _render_invitation(), _render_situation())
+
+
+def _render_invitation() -> rx.Component:
+    return rx.el.section(
+        render_icon("lock"),
+        rx.el.p("Sign in to see real incidents", class_name="band-headline"),
+        rx.el.p(
+            rx.el.span("This page shows only demo incidents, even during an outage."),
+            render_dialog_button("Sign in", "operator", "link-button"),
+            class_name="band-people",
+        ),
+        id="status-band",
+        aria_label="Current situation",
+        data_tone="hidden",
+    )
+
+
+def _render_situation() -> rx.Component:
     """Render whether there is an outage, who is on call, who is paged next, and any urgent risk."""
     band, health = LiveState.band, LiveState.health_summary
     in_demo = (band.tone == "calm") & (LiveState.demo.state == "running")

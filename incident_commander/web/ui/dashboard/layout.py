@@ -11,7 +11,7 @@ from ..ops.coordination.follow_ups import render_own_follow_ups
 from ..ops.declaring import render_declare_button
 from ..ops.demo import render_demo_button, render_demo_panel
 from ..ops.incident_list import render_incident_list
-from ..ops.state import LiveState
+from ..ops.state import HIDES_REAL_INCIDENTS, LiveState
 from .agents import render_agent_cards
 from .figures import render_figures_strip
 from .risks import render_risks
@@ -25,7 +25,10 @@ def render_dashboard() -> rx.Component:
     listed = rx.cond(is_risks_tab, rx.fragment(), render_incident_list(PATHS["list"], _first_choices()))
     return rx.el.div(
         rx.el.div(
-            listed, render_own_follow_ups(), render_risks(), class_name="dashboard-main", data_risks_tab=is_risks_tab
+            listed,
+            rx.cond(~HIDES_REAL_INCIDENTS, rx.fragment(render_own_follow_ups(), render_risks())),
+            class_name="dashboard-main",
+            data_risks_tab=is_risks_tab,
         ),
         render_agent_cards(render_dashboard_vote()),
         rx.el.div(render_demo_panel(), class_name="dashboard-demo"),
@@ -41,8 +44,8 @@ def render_dashboard() -> rx.Component:
 def render_introduction() -> rx.Component:
     """Render what the product does, until the first real alert arrives."""
     introduction = rx.el.p(
-        "The agents find the cause of an incident, vote on a fix and verify it. Until your first alert arrives, this "
-        "page shows only demo data.",
+        "The agents find the cause of an incident, vote on a fix and verify it.",
+        rx.cond(HIDES_REAL_INCIDENTS, "", " Until your first alert arrives, this page shows only demo data."),
         class_name="introduction",
     )
     return rx.cond(LiveState.only_demo, introduction)
@@ -58,9 +61,12 @@ def render_dashboard_buttons() -> rx.Component:
         id="risks-tab",
         class_name="quiet-button",
     )
-    return rx.el.div(
+    links = rx.fragment(
         rx.cond(risks.is_tab, rx.el.a("Incidents", href=PATHS["list"], class_name="quiet-button"), to_risks),
         rx.el.a("Silences", href=PATHS["silences"], class_name="quiet-button"),
+    )
+    return rx.el.div(
+        rx.cond(~HIDES_REAL_INCIDENTS, links),
         rx.cond(LiveState.only_demo, rx.fragment(_connect(), render_demo_button("secondary"))),
         render_declare_button(),
         class_name="buttons",
@@ -71,15 +77,16 @@ def _extras() -> rx.Component:
     """Render one line with everything that nobody needs during an outage."""
     # Viewers who are limited to some services get no tiles, and can neither run a demo nor add services.
     has_all_services = rx.Var.create(LiveState.tiles).bool()
+    notify = rx.el.button(
+        render_icon("bell"), "Notify me in this browser", type="button", class_name="quiet-button", data_notify=""
+    )
     return rx.el.div(
         rx.cond(has_all_services & ~LiveState.only_demo, render_demo_button("quiet-button")),
         rx.cond(
             has_all_services,
             rx.el.a(render_icon("plus"), "Add AI services", href="/ops/setup#ai", class_name="quiet-button"),
         ),
-        rx.el.button(
-            render_icon("bell"), "Notify me in this browser", type="button", class_name="quiet-button", data_notify=""
-        ),
+        rx.cond(~HIDES_REAL_INCIDENTS, notify),
         WallSwitch.create(render_icon("monitor")),
         class_name="dashboard-extras",
     )
@@ -101,7 +108,7 @@ def _first_choices() -> rx.Component:
             _connect(),
         ),
         id="first-choices",
-        aria_label="There are no incidents yet",
+        aria_label="Ways to start",
     )
     own = rx.el.p("Your services have had no incidents.", class_name="panel empty")
     return rx.cond(LiveState.tiles, choices, own)

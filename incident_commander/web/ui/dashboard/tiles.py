@@ -7,7 +7,7 @@ from incident_commander.web.views.pages.address import PATHS
 
 from ..components.badges import render_chip
 from ..components.icons import render_icon
-from ..ops.state import LiveState
+from ..ops.state import HIDES_REAL_INCIDENTS, LiveState
 from ..reflex_internals import create_row_list_var
 
 _TILES = {
@@ -25,7 +25,7 @@ def render_tiles() -> rx.Component:
         LiveState.tiles,
         rx.el.section(
             rx.el.ul(rx.foreach(create_row_list_var(LiveState.tiles), _tile)),
-            _health(),
+            rx.cond(~HIDES_REAL_INCIDENTS, _health()),
             id="tiles",
             class_name="panel",
             aria_label="AI services and health",

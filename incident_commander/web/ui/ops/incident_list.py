@@ -14,6 +14,7 @@ from incident_commander.web.views.pipeline import PIPELINE
 from ..components.browser import Age
 from ..components.charts import render_chart
 from ..components.icons import render_icon
+from ..components.operator import has_viewer_right
 from ..components.panels import render_empty_state
 from ..reflex_internals import create_row_list_var
 from .bulk.controls import render_selection_controls
@@ -72,7 +73,7 @@ def render_incident_list(path: str, nothing: rx.Component) -> rx.Component:
     sections = create_hook_var("useSections", tuple[ShownSection, ...], *given)
     has_any = rx.Var.create(LiveState.incidents).bool()
     return rx.el.div(
-        rx.cond(has_any | (listing.href != path), list_search(path), nothing),
+        rx.cond(has_any | (listing.href != path), rx.cond(has_viewer_right("read"), list_search(path)), nothing),
         rx.el.div(rx.foreach(cast(tuple[ShownSection, ...], sections), _section), class_name="incident-rows"),
         rx.cond(~has_any & (listing.href != path), _no_match(path)),
         rx.cond(

@@ -11,6 +11,7 @@ from typing import cast
 import reflex as rx
 from reflex.event import EventCallback, EventSpec
 
+from incident_commander.core.access import Unauthenticated
 from incident_commander.core.demo import ApproverKind
 from incident_commander.core.texts.reader_zone import get_reader_zone
 from incident_commander.incidents.people.permission import TooManyRuns
@@ -19,7 +20,7 @@ from incident_commander.web.views.pages.address import PageAddress, build_incide
 from incident_commander.web.views.pages.moved import find_moved_address
 
 from ..demo.address import parse_case
-from ..operator import CALLER, build_allowed_address
+from ..operator import CALLER, SIGN_IN, build_allowed_address
 from ..reflex_internals import create_browser_state
 from ..services import NotRunning, get_access_service, get_running_services
 
@@ -54,6 +55,8 @@ class _Live(OpsView):
 LIVE_STATE = create_browser_state("LiveState", __name__, _Live())
 """The state with a var for each field of `_Live`. `web.ui.live` sets them in the browser. No event handler uses it."""
 LiveState = cast(_Live, LIVE_STATE)
+HIDES_REAL_INCIDENTS = LiveState.band.tone == "hidden"
+"""Whether the dashboard is that of a visitor, who sees only demo incidents."""
 
 
 class OpsState(rx.State):
@@ -114,10 +117,12 @@ class OpsState(rx.State):
             elsewhere = self.router.url.path.rstrip("/") != PATH
         problem = ""
         try:
-            demos = get_running_services().operations.demos
+            demos, who = get_running_services().operations.demos, CALLER.get()
             if (running := await demos.running()) is None:
-                async with get_access_service().place_for_a_run(CALLER.get()):
+                async with get_access_service().place_for_a_run(who):
                     await demos.start(str(scenario), quiet=True)
+            elif not (running.is_open_to_visitors or who.rights.has("read")):
+                problem = "Somebody else's demo is still running. Try again in a minute."
             elif scenario not in ("", running.scenario):
                 problem = "Another demo is still running. Choose the scenario again when it has ended."
         except (TooManyRuns, NotRunning, ValueError) as error:
@@ -146,11 +151,15 @@ class OpsState(rx.State):
             self.busy, self.notice, self.problem = "Starting…", "", ""
         notice, problem, incident = "", "", None
         try:
-            operations = get_running_services().operations
-            async with get_access_service().place_for_a_run(CALLER.get()):
-                run = await operations.start_scenario(scenario, seed, approver=approver, watched=True)
+            operations, who = get_running_services().operations, CALLER.get()
+            async with get_access_service().place_for_a_run(who, involves_team=approver == "person"):
+                run = await operations.start_scenario(
+                    scenario, seed, approver=approver, watched=True, by_visitor=not who.is_signed_in
+                )
             if (incident := await operations.first_incident(run.id)) is None:
                 notice = f"No alert fired in case {run.seed}, so there is no incident. Try another case number."
+        except Unauthenticated:
+            problem = SIGN_IN
         except TimeoutError:
             notice = "The scenario is running. Its incident will appear in the list when the first alert fires."
         except Exception as error:  # show any error to the viewer, and enable the control again

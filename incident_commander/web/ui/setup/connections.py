@@ -34,7 +34,7 @@ from .state import SetupState, ShownSecretState
 _VIEW = SetupState.view
 _PROMETHEUS_VARIABLES = "IC_PROMETHEUS_URL=http://prometheus:9090\n# IC_PROMETHEUS_TOKEN=...  if it needs one"
 _HAS_SECRET = IS_ADMIN & (ShownSecretState.secret != "")
-_REACHABLE = "IC_HOST=0.0.0.0\nIC_PUBLIC_URL=http://YOUR_HOST:YOUR_PORT\nIC_ANONYMOUS=none"
+_REACHABLE = "IC_HOST=0.0.0.0\nIC_PUBLIC_URL=http://YOUR_HOST:YOUR_PORT"
 _SNS_TOPICS = """IC_SNS_TOPICS='["YOUR_TOPIC_ARN"]'"""
 _SNS_SUBSCRIBE = "aws sns subscribe --protocol https --topic-arn YOUR_TOPIC_ARN --notification-endpoint "
 _OTHER_SOURCES = """IC_LOKI_URL=http://loki:3100

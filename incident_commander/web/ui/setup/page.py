@@ -9,7 +9,6 @@ from ..components.commands import render_command
 from ..components.dialogs import render_dialog_button
 from ..components.icons import render_icon
 from ..components.operator import SIGNED_IN
-from ..components.panels import render_expandable, render_warning
 from ..components.polling import render_polling
 from ..settings.frame import render_settings_frame
 from . import channels, connections, fixes, model, services, team
@@ -23,9 +22,6 @@ LOOK_SECONDS = 2
 def render_setup_page() -> rx.Component:
     steps = rx.el.div(
         rx.el.p(SetupState.trouble, class_name="problem", role="alert"),
-        rx.cond(
-            SetupState.access_warning != "", render_warning(rx.el.p(SetupState.access_warning), id="access-warning")
-        ),
         rx.cond(SetupState.ready & ~IS_ADMIN, _sign_in()),
         model.render_model_step(),
         connections.render_alerts_step(),
@@ -69,30 +65,14 @@ def _checklist() -> rx.Component:
 
 
 def _sign_in() -> rx.Component:
-    created = rx.fragment(
-        rx.el.p(
-            "Look for the line ",
-            rx.el.code("Operator token:"),
-            " in the terminal in which you first started the server. Sign in with your name and that token.",
-        ),
-        render_expandable(
-            "I cannot find the token",
-            rx.el.p("Run this in the folder in which the server runs. The new token replaces the old one."),
-            render_command(
-                SetupState.program, " operator-token --new", label="Command that creates a new operator token"
-            ),
-        ),
-    )
-    configured = rx.el.p(
-        "Sign in with an admin account, or with your name and the value of ", SetupState.token_origin, " of the server."
-    )
     return rx.el.section(
         rx.el.h2(render_icon("key-round"), "Sign in as an admin to test and save"),
         rx.cond(
             SIGNED_IN,
             rx.el.p("With your role, you can only view the status of each step. Ask an admin to make changes."),
             rx.fragment(
-                rx.cond(SetupState.token_origin != "", configured, created),
+                rx.el.p("Use an admin account or the operator token, or open the link that this command prints:"),
+                render_command(SetupState.program, " sign-in", label="Command that prints a sign-in link"),
                 rx.el.div(render_dialog_button("Sign in as an admin", "operator", "primary")),
             ),
         ),

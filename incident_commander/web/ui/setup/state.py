@@ -10,9 +10,8 @@ import reflex as rx
 from reflex.event import EventCallback
 
 from incident_commander.core.access.bind import is_loopback
-from incident_commander.core.access.open_reading import check_visitor_access, is_open_by_default
 from incident_commander.core.base import Value
-from incident_commander.core.configuration.origins import describe_setting_origin, find_program_command
+from incident_commander.core.configuration.origins import find_program_command
 from incident_commander.core.health import HealthRow
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.messages import format_as_sentence
@@ -44,7 +43,7 @@ from ..operator import (
     show_trouble,
 )
 from ..reflex_internals import create_browser_state, set_in_browser
-from ..services import get_access_service, get_running_services
+from ..services import get_running_services
 
 
 class SetupResult(Value):
@@ -101,10 +100,7 @@ class SetupState(OperatorState):
     """The checklist that was last loaded for one viewer, and the result of that viewer's last test.
 
     Attributes:
-        token_origin: Where the operator token is set. It is empty if the token was generated when the server first
-            started.
         is_local: Whether only this machine can reach the server at `origin`.
-        access_warning: Says that anybody can read incidents, and how to require a sign-in. It is usually empty.
         saves: The number of times that a form was saved. The forms are cleared whenever it increases.
         progress: The steps of the last test of a language model.
     """
@@ -118,11 +114,9 @@ class SetupState(OperatorState):
     outcome: SetupResult = SetupResult()
     saves: int = 0
     progress: list[str] = []
-    token_origin: str = ""
     program: str = "incident-commander"
     origin: str = ""
     is_local: bool = False
-    access_warning: str = ""
     alertmanager: str = ""
     prometheus: str = ""
     curl: str = ""
@@ -130,15 +124,11 @@ class SetupState(OperatorState):
 
     @rx.event()
     def enter(self) -> None:
-        """Generate the configuration snippets, and determine how an admin signs in."""
-        settings = get_access_service().identity.settings
+        """Generate the configuration snippets."""
         self.origin, self.program, self.outcome = find_server_url(self.router), find_program_command(), SetupResult()
         self.progress = []
         self.problem = ""  # It may be about a field that is empty again.
-        self.token_origin = describe_setting_origin("operator_token") if settings.operator_token else ""
         self.is_local = is_loopback(urlsplit(self.origin).hostname or "")
-        warning = text.capitalise_first_letter(check_visitor_access(settings).detail).replace("`", '"')
-        self.access_warning = f"{warning}." if is_open_by_default(settings) else ""
         self.alertmanager = snippets.build_alertmanager_snippet(self.origin, with_secret=True)
         self.prometheus = snippets.build_prometheus_snippet(self.origin, with_secret=True)
         self.curl = snippets.build_curl_command(self.origin, with_secret=True)

@@ -23,7 +23,7 @@ from .state import SetupState
 
 _TEAM = SetupState.team
 _PROXY = "caddy reverse-proxy --from incidents.example.com --to "
-_PUBLIC = "IC_PUBLIC_URL=https://incidents.example.com\nIC_ANONYMOUS=none"
+_PUBLIC = "IC_PUBLIC_URL=https://incidents.example.com"
 
 
 def render_team_step() -> rx.Component:
@@ -52,7 +52,7 @@ def _render_task(name: str, title: str, is_done: rx.Var[bool] | bool, content: r
 def _render_account() -> rx.Component:
     name = rx.el.strong(OperatorState.operator)
     create = rx.fragment(
-        rx.el.p("To approve fixes in your own name, choose a password for the admin account ", name, "."),
+        rx.el.p("To approve fixes in your own name, create your admin account."),
         CreateOwnAccount.create(
             operator=OperatorState.operator,
             signed_in_at=OperatorState.signed_in_at,
@@ -79,7 +79,7 @@ def _render_phone() -> rx.Component:
             "Then add this to ",
             rx.el.code(".env"),
             " and restart. The address decides which sites may sign in, so only the server's own files can set it, and "
-            "it is read at the start. The last line makes visitors sign in. ",
+            "it is read at the start. ",
             render_help_link("Read the hosting guide.", "hosting"),
         ),
         render_command(_PUBLIC, label="Variables for a public address"),

@@ -56,11 +56,13 @@ async def build_key_figures(
     within: tuple[str, ...] | None = None,
     *,
     is_demo: bool = False,
+    counts_risks: bool = True,
     shown: Sequence[KeyFigure] = (),
 ) -> tuple[KeyFigure, ...]:
     """Return the key figures for real or demo incidents. Real incidents can be limited to specific services.
 
     Until the durations are final, they keep the values that they have in `shown`, the figures that viewers see now.
+    With `counts_risks`, the figure "Prevented" is about real risks as soon as one has been scored.
     """
     trend = await results.trend(parse_reporting_period(WINDOW, now, get_reader_zone()), now, within=within)
     rows = build_trend_rows(trend, is_demo=is_demo, at=now)
@@ -70,7 +72,7 @@ async def build_key_figures(
     for each in shown:
         if each.value and each.practice == is_demo and rows[each.key].measuring:
             found[each.key] = each
-    if scored := build_risk_trend_rows(build_trend_rows(trend)):
+    if counts_risks and (scored := build_risk_trend_rows(build_trend_rows(trend))):
         found["prevented"] = _build_prevented_figure(*scored)
     elif within is not None:
         found["prevented"] = KeyFigure(

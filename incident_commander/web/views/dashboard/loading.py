@@ -9,7 +9,7 @@ from incident_commander.core.event import EventKind
 from incident_commander.core.incident import Incident
 from incident_commander.core.llm.investigation import MODEL_EVENTS
 from incident_commander.core.record import IncidentRecord
-from incident_commander.core.store import Unit
+from incident_commander.core.store import Database, Unit
 from incident_commander.core.story import STORY_EVENTS, Story
 
 from ..limited import redact_events
@@ -147,20 +147,13 @@ class Dashboard:
             if key in self._records and not (refresh or key in changed or key in running):
                 records[key] = self._records[key]
             elif (incident := await unit.incidents.find(key)) and is_within(incident, self._within):
-                records[key] = await self._record(unit, incident)
+                records[key] = await load_recent_work(unit, incident, self._within, is_signed_in=self._is_signed_in)
         incidents = [record.incident for record in records.values()]
         self._stories = await load_stories(unit, incidents, self._within, is_signed_in=self._is_signed_in)
         self._records = records
 
     def _find_story(self, record: IncidentRecord) -> Story:
         return self._stories[record.incident.id]
-
-    async def _record(self, unit: Unit, incident: Incident) -> IncidentRecord:
-        events = await unit.ledger.newest_of(incident.id, _READ, MAX_EVENTS)
-        if any(each.kind == "model.started" for each in events):
-            events += await unit.ledger.newest_of(incident.id, ("model.step",), _MODEL_STEPS)
-        ordered = sorted(events, key=lambda each: each.sequence)
-        return IncidentRecord(incident, redact_events(ordered, self._within, is_signed_in=self._is_signed_in))
 
     async def _read_work(self) -> OpsView:
         operations, everything = self._operations, self._within is None
@@ -192,9 +185,7 @@ class Dashboard:
         record = self._records.get(IncidentId(self._work.followed.id))
         if record is None or self._within is not None:
             return None
-        async with self._operations.database.read() as unit:
-            similar = [await unit.incidents.find(past) for past, _ in record.recalled.similar[:MAX_SIMILAR_INCIDENTS]]
-        return CurrentIncident(record, self._find_story(record), {past.id: past.title for past in similar if past})
+        return await load_current_incident(self._operations.database, record, self._find_story(record))
 
     async def _read_totals(self) -> OpsView:
         operations, now, shown = self._operations, datetime.now(UTC), self._totals.key_figures
@@ -211,3 +202,21 @@ class Dashboard:
             server_load=operations.load_meter.measure(),
             health_summary=build_health_summary(await operations.health()),
         )
+
+
+async def load_recent_work(
+    unit: Unit, incident: Incident, within: tuple[str, ...] | None, *, is_signed_in: bool = False
+) -> IncidentRecord:
+    """Return an incident with the recent events that the dashboard shows, as a viewer may see them."""
+    events = await unit.ledger.newest_of(incident.id, _READ, MAX_EVENTS)
+    if any(event.kind == "model.started" for event in events):
+        events += await unit.ledger.newest_of(incident.id, ("model.step",), _MODEL_STEPS)
+    ordered = sorted(events, key=lambda event: event.sequence)
+    return IncidentRecord(incident, redact_events(ordered, within, is_signed_in=is_signed_in))
+
+
+async def load_current_incident(database: Database, record: IncidentRecord, story: Story) -> CurrentIncident:
+    """Return the incident that the tiles are about, with the titles of the incidents that it resembles."""
+    async with database.read() as unit:
+        similar = [await unit.incidents.find(past) for past, _ in record.recalled.similar[:MAX_SIMILAR_INCIDENTS]]
+    return CurrentIncident(record, story, {past.id: past.title for past in similar if past})

@@ -36,14 +36,14 @@ class StatusBand(Value):
 
     Attributes:
         tone: `calm` only if no critical or high-severity incident is open, no approval is pending and no risk is
-            urgent.
+            urgent. It is `hidden` if the viewer may not know, and all other fields are then empty.
         href: The page of the most urgent incident. It is empty if nothing is urgent.
         people: Who is on call, and who is paged next.
         unstaffed: Whether on-call has not been set up.
         risk: The most urgent risk, or an empty string if none is urgent.
     """
 
-    tone: Literal["calm", "warning", "critical"] = "calm"
+    tone: Literal["calm", "warning", "critical", "hidden"] = "calm"
     headline: str = ""
     href: str = ""
     people: str = ""

@@ -77,6 +77,19 @@ class AiWork:
     paused: Sequence[str]
     usage: UsageReport
     learned: Sequence[Learned]
+    shows_spending: bool = True
+
+    def limit_to_demos(self) -> AiWork:
+        """Return only the work on demo incidents. A service that has done none counts as not configured."""
+        worlds = tuple(world for world in self.usage.figures.worlds if world.world == "practice")
+        used = {row.service for world in worlds for row in world.calls}
+        return AiWork(
+            services=[service for service in self.services if service.name in used],
+            paused=(),
+            usage=self.usage.updated({"figures": self.usage.figures.updated({"worlds": worlds}), "day_tokens": None}),
+            learned=[learned for learned in self.learned if learned.world == "practice"],
+            shows_spending=False,
+        )
 
     def is_on(self, *names: AiService | EndpointService) -> bool:
         """Return whether one of these services is configured."""
@@ -266,6 +279,10 @@ def _spending(work: AiWork, *services: AiService | EndpointService) -> Tile:
     never both.
     """
     tile, _, rows = _of_aws("bedrock", work, *services)
+    if not work.shows_spending:
+        tokens = sum(row.input_tokens + row.output_tokens for row in rows)
+        calls = text.format_count(sum(row.calls for row in rows), "call")
+        return tile.updated({"value": calls, "lines": _lines({"Demo tokens": f"{tokens:,}"})})
     day = work.usage.day
     limit = (
         "There is no daily budget."

@@ -72,6 +72,7 @@ class PageAddress:
         is_signed_in: Whether the viewer may see what a model has read or said about the diffs of files on hosts.
         zone: The time zone in which the viewer reads times.
         log_access: Whose log lines and diffs the viewer may see.
+        sees_demos: Whether the viewer may watch the demos that are open to visitors, whatever `within` is.
     """
 
     page: Page
@@ -83,6 +84,7 @@ class PageAddress:
     is_signed_in: bool = False
     zone: tzinfo = UTC
     log_access: LogAccess = None
+    sees_demos: bool = False
 
     @classmethod
     def of(cls, path: str, query: Mapping[str, str]) -> Self:
@@ -106,7 +108,9 @@ class PageAddress:
         """Whether the viewer is allowed to open this page."""
         if (self.page == "insights" and self.tab != "report") or (self.page, self.tab) == ("settings", "trust"):
             return self.within != ()
-        return self.within is None or self.page in ("incident", "other") or (self.page == "list" and bool(self.within))
+        if self.page == "list":
+            return self.within != () or self.sees_demos
+        return self.within is None or self.page in ("incident", "other")
 
     def get(self, name: str) -> str:
         """Return a parameter. Return an empty string if it is not set."""

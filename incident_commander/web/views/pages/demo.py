@@ -10,7 +10,7 @@ from incident_commander.core.store import Unit
 from incident_commander.core.story import build_story
 from incident_commander.core.telemetry import MetricTrace, Snapshot
 from incident_commander.core.texts import wording as text
-from incident_commander.demo.runs.demo import find_newest_demo
+from incident_commander.demo.runs.demo import Demo, find_newest_demo
 from incident_commander.incidents.collecting.snapshots import load_alerted
 
 from ..charts import ChartView, Tick
@@ -47,11 +47,12 @@ class RecentDemoView(Value):
 
 
 async def build_demo_views(
-    unit: Unit, now: datetime, within: tuple[str, ...] | None
+    unit: Unit, now: datetime, within: tuple[str, ...] | None, *, sees_demos: bool = False
 ) -> tuple[RecentDemoView, ChartView]:
-    """Return the panel and its plot. Both are empty for a viewer who may read only some services."""
-    demo = await find_newest_demo(unit) if within is None else None
-    if demo is None or (not demo.is_running and (demo.incident is None or now - demo.run.started_at > SHOWN_FOR)):
+    """Return the panel and its plot. A viewer who may not read all services gets at most a demo for visitors."""
+    demo = await find_newest_demo(unit)
+    is_readable = demo is not None and (within is None or (sees_demos and demo.run.is_open_to_visitors))
+    if demo is None or not is_readable or not _is_recent(demo, now):
         return RecentDemoView(), ChartView()
     view = RecentDemoView(state="running", run=demo.run.id)
     if (incident := demo.incident) is None:
@@ -72,6 +73,10 @@ async def build_demo_views(
         view = view.updated({"saving": _describe_saving(costs), "reasoning_href": reasoning})
     trace = await load_alerted(unit, incident.id)
     return view, _plot(record, trace) if trace else ChartView()
+
+
+def _is_recent(demo: Demo, now: datetime) -> bool:
+    return demo.is_running or (demo.incident is not None and now - demo.run.started_at <= SHOWN_FOR)
 
 
 def _describe_saving(costs: Comparison) -> str:

@@ -42,8 +42,10 @@ __all__ = [
     "IncidentSummaryRow",
     "ListView",
     "SectionRow",
+    "build_demo_list",
     "build_incident_list",
     "build_incident_row",
+    "list_open_demos",
 ]
 
 OF_EACH_GROUP, OF_ONE_GROUP = 10, 25
@@ -57,6 +59,8 @@ MAX_DEMO_ROWS, MAX_DEMO_AGE = 3, timedelta(hours=1)
 
 The duration is measured from the time at which the incident was opened.
 """
+MAX_DEMOS_SEARCHED = 50
+"""Among how many recent demo incidents those for visitors are looked for."""
 FOLDED_AFTER = timedelta(hours=4)
 """The age at which the dashboard folds an open warning away, unless it is acknowledged or waiting for approval."""
 _STATUS_NAMES: dict[Group, str] = {**GROUP_NAMES, "over": "Resolved or merged"}
@@ -188,6 +192,26 @@ async def build_incident_list(
         await add_alert_details(unit, [row for section in sections for row in section.rows], filters.text),
         tuple(_heading(section) for section in sections if section.rows),
     )
+
+
+async def build_demo_list(unit: Unit, now: datetime) -> IncidentListContent:
+    """Return the list for visitors, which has only the demo incidents that they may watch, and no filters."""
+    incidents = await list_open_demos(unit, now)
+    stories = await load_stories(unit, incidents, ())
+    rows = [_demo_row(incident, stories[incident.id]) for incident in incidents]
+    headings = (_heading(_Section("practice", "Demo", len(rows), rows, "")),) if rows else ()
+    return IncidentListContent(_view(PageAddress("list"), 1, 1), (), tuple(rows), headings)
+
+
+async def list_open_demos(unit: Unit, now: datetime) -> list[Incident]:
+    """Return the recent demo incidents that visitors may watch, the running ones first."""
+    found = []
+    for incident, _ in await unit.incident_list.list_recent_demos(Filters(), now - MAX_DEMO_AGE, MAX_DEMOS_SEARCHED):
+        if await unit.practice.is_open_to_visitors(incident.practice_run):
+            found.append(incident)
+        if len(found) == MAX_DEMO_ROWS:
+            break
+    return found
 
 
 def _filters(address: PageAddress, moment: ListingMoment) -> Filters:

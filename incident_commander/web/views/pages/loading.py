@@ -26,6 +26,7 @@ from incident_commander.oncall.silences import list_silences, read_silences_at
 from ..ai import AiState, build_ai_view
 from ..backtest import build_backtest_views, build_shadow_view
 from ..board import AGENT_RUNS, build_agent_statistics_row
+from ..dashboard.demo_only import DemoDashboard
 from ..dashboard.loading import Dashboard
 from ..dashboard.people import find_viewer_responder
 from ..incident.insights import build_insights_view
@@ -62,9 +63,9 @@ from .incident.page import build_incident_header
 from .incident.postmortem import build_postmortem_view
 from .incident.responders import build_responders_view
 from .incident.tabs import build_selected_tab
-from .incident_list import build_incident_list
+from .incident_list import build_demo_list, build_incident_list
 from .incident_row import IncidentSummaryRow, build_incident_rows
-from .risks import Risks
+from .risks import RiskListView, Risks
 
 _RECENT = 30
 _MAX_DASHBOARDS = 200
@@ -78,7 +79,7 @@ class Pages:
 
     operations: Operations
     recordings: RecordingsFolder
-    _dashboards: LRUCache[tuple[tuple[str, ...] | None, bool, LogAccess, tzinfo], Dashboard] = field(
+    _dashboards: LRUCache[tuple[tuple[str, ...] | None, bool, LogAccess, tzinfo], Dashboard | DemoDashboard] = field(
         default_factory=lambda: LRUCache(_MAX_DASHBOARDS), init=False
     )
     risks: Risks = field(default_factory=Risks, init=False)
@@ -99,15 +100,19 @@ class Pages:
                 trial_mode=trial,
             )
 
-    async def dashboard(self, within: tuple[str, ...] | None = None, *, is_signed_in: bool = False) -> OpsView:
-        """Return the dashboard that /ops shows next to the incident list.
+    async def dashboard(
+        self, within: tuple[str, ...] | None = None, *, is_signed_in: bool = False, sees_demos: bool = False
+    ) -> OpsView:
+        """Return what /ops shows next to the incident list.
 
         The result depends on the services that the viewer may read (`within`), but not on the filters of the list.
         """
         viewers = within, is_signed_in, get_current_log_access(), get_reader_zone()
-        if viewers not in self._dashboards:
+        if viewers not in self._dashboards and within == ():
+            self._dashboards[viewers] = DemoDashboard(self.operations)
+        elif viewers not in self._dashboards:
             self._dashboards[viewers] = Dashboard(self.operations, within, self.risks, is_signed_in=is_signed_in)
-        return await self._dashboards[viewers].view() | await self._demo(within)
+        return await self._dashboards[viewers].view() | await self._demo(within, sees_demos=sees_demos)
 
     async def page(self, address: PageAddress) -> OpsView:
         """Return what one page shows below the bar."""
@@ -116,6 +121,8 @@ class Pages:
 
     async def _page(self, address: PageAddress) -> OpsView:
         match address.page:
+            case "list" if address.within == ():
+                return await self._list_demos()
             case "list" | "practice":
                 mine = (
                     find_viewer_responder(address.viewer, self.operations.notifications.routing)
@@ -204,10 +211,28 @@ class Pages:
             started = await unit.ledger.newest_of_each([IncidentId(each) for each in incidents], "model.started")
         return [each.incident_id for each in started]
 
-    async def _demo(self, within: tuple[str, ...] | None) -> OpsView:
+    async def _list_demos(self) -> OpsView:
         async with self.operations.database.read() as unit:
-            demo, demo_plot = await build_demo_views(unit, datetime.now(UTC), within)
+            listed = await build_demo_list(unit, datetime.now(UTC))
+        return OpsView(
+            listing=listed.view,
+            sections=listed.sections,
+            incidents=listed.rows,
+            risk_list=RiskListView(),
+            hidden_notice="",
+        )
+
+    async def _demo(self, within: tuple[str, ...] | None, *, sees_demos: bool = False) -> OpsView:
+        async with self.operations.database.read() as unit:
+            demo, demo_plot = await build_demo_views(unit, datetime.now(UTC), within, sees_demos=sees_demos)
         return OpsView(demo=demo, demo_plot=demo_plot)
+
+    async def _may_read(self, data: IncidentData, address: PageAddress) -> bool:
+        incident = data.record.incident
+        if is_within(incident, address.within) or incident.public or data.name.startswith(RECORDING):
+            return True
+        async with self.operations.database.read() as unit:
+            return address.sees_demos and await unit.practice.is_open_to_visitors(incident.practice_run)
 
     async def _incident(self, address: PageAddress) -> OpsView:
         try:
@@ -220,7 +245,7 @@ class Pages:
         except (UnknownIncident, UnreadableRecording, UnknownBacktest) as error:
             return OpsView(missing=str(error))
         operations, incident = self.operations, data.record.incident
-        if not (is_within(incident, address.within) or incident.public or data.name.startswith(RECORDING)):
+        if not await self._may_read(data, address):
             return OpsView(missing="you do not have access to it. Sign in, or ask an admin for a role for its service")
         asked = await operations.approvals.of_incident(incident)
         view = OpsView(

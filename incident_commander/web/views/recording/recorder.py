@@ -35,7 +35,7 @@ from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.stages import Stages
 from incident_commander.incidents.summaries.making import summarise_case, trim_summary_for_recording
 
-from ..limited import redact_record
+from ..limited import Within, redact_record
 from ..operations import Operations
 from ..progress import VOTING, ProgressReport, Step, build_step_start_progress, convert_event_to_progress
 from ..vote.rounds import build_vote
@@ -108,7 +108,7 @@ class RunRecorder:
         )
 
 
-async def record_finished_demo(operations: Operations, incident_id: IncidentId) -> Recording:
+async def record_finished_demo(operations: Operations, incident_id: IncidentId, within: Within = None) -> Recording:
     """Return the recording of a demo incident that has run on this installation.
 
     It has no events of the installation, and nothing that is shown only to people who are signed in.
@@ -122,7 +122,7 @@ async def record_finished_demo(operations: Operations, incident_id: IncidentId) 
     report = await operations.run_report(run_id) if run_id else None
     if report is None or report.incident_id != incident_id:
         raise UnreadableRecording(f"{incident_id} is not a demo incident that has ended; run one on /ops")
-    record = redact_record(await load_record(operations.database, incident_id), None)
+    record = redact_record(await load_record(operations.database, incident_id), within)
     environment = await operations.company.environment(report.run_id)
     window = Window(start=record.incident.began_at - LOOKBACK, end=await environment.clock.now())
     recording = await _build_recording(operations, report, record, await environment.metrics.metrics(window))

@@ -8,6 +8,7 @@ from incident_commander.core.health import SETUP_PATH
 from incident_commander.web.ui.components.badges import render_chip
 from incident_commander.web.ui.components.browser import LongName, TabTitle
 from incident_commander.web.ui.components.dialogs import render_dialog_button
+from incident_commander.web.ui.components.operator import SIGNED_IN, has_viewer_right, render_access_denied
 from incident_commander.web.ui.components.panels import (
     render_muted_text,
     render_question,
@@ -67,7 +68,8 @@ def render_incident_page() -> rx.Component:
         render_muted_text("Details: ", LiveState.missing, "."),
         rx.el.p(rx.el.a("All incidents", href=PATHS["list"])),
     )
-    return render_live_page(PATHS["list"], rx.cond(LiveState.missing != "", unknown, shown))
+    refusal = rx.cond(SIGNED_IN | has_viewer_right("read"), unknown, render_access_denied())
+    return render_live_page(PATHS["list"], rx.cond(LiveState.missing != "", refusal, shown))
 
 
 def _tabs() -> rx.Component:

@@ -31,6 +31,8 @@ class TelemetryAccess:
             return cls(logs=None if incident.traits.simulated else get_current_log_access())
         if is_within(incident, tuple(within)):
             return cls(frozenset(within))
+        if incident.traits.simulated:  # a demo that everybody may watch
+            return cls()
         return cls(frozenset(name.lower() for name in incident.established_services if incident.public), is_guest=True)
 
     @property

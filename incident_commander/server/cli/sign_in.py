@@ -1,0 +1,38 @@
+"""`incident-commander sign-in`: prints a link that signs a browser in as an admin."""
+
+import getpass
+from typing import Annotated
+
+import typer
+
+from incident_commander.core.access import Unauthenticated
+from incident_commander.core.access.overview import build_sign_in_url
+from incident_commander.core.access.sign_in_links import create_sign_in_code
+from incident_commander.core.configuration.installed import read_installed_settings
+from incident_commander.core.terminal.exits import exit_with_message
+
+from ..process import read_remembered_port
+from .installed import run_on_database
+
+Name = Annotated[str, typer.Argument(help="The name that the ledger records. [default: your user name]")]
+
+
+def sign_in(name: Name = "") -> None:
+    """Print a link that signs you in as an admin. It works once, for 15 minutes."""
+    try:
+        code = run_on_database(
+            "no link was created", lambda database: create_sign_in_code(database, name or find_user_name())
+        )
+    except Unauthenticated as error:
+        exit_with_message(f"{error}; {error.remedy}")
+    settings = read_installed_settings()
+    port = read_remembered_port(settings.data_dir) or settings.port
+    typer.echo(build_sign_in_url(settings.model_copy(update={"port": port}), code))
+
+
+def find_user_name() -> str:
+    """Return the name of the user who runs this process, or `admin` if the user has none, as in many containers."""
+    try:
+        return getpass.getuser()
+    except OSError:
+        return "admin"
