@@ -17,6 +17,7 @@ from .suites import guard
 __all__ = [
     "PUBLIC_DATA",
     "REPOSITORY",
+    "TRUSTED_NETWORK",
     "EndedTooSoon",
     "NeverHappened",
     "ProcessGroup",
@@ -29,6 +30,8 @@ REPOSITORY = Path(__file__).resolve().parent.parent
 """The checkout under test."""
 PUBLIC_DATA = REPOSITORY.parent / "shared" / "data"
 """The public data sets that some tests score. Those tests are skipped if the folder is missing."""
+TRUSTED_NETWORK = {"IC_ALERT_ACCESS": "anybody", "IC_ANONYMOUS": "viewer"}
+"""The variables of a server whose test sends alerts and reads incidents without credentials."""
 
 _WORKER = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
 _OWN_PORTS = range(20_000 + _WORKER, 32_768, int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1")))

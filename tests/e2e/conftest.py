@@ -15,7 +15,7 @@ from playwright.sync_api import Browser, ConsoleMessage, Error, Page, expect, sy
 from tests import http_client
 from tests.e2e.uncaught import UncaughtErrors
 from tests.forked import ForkedGroup
-from tests.running import REPOSITORY, ProcessGroup, free_port, require_program, wait_until
+from tests.running import REPOSITORY, TRUSTED_NETWORK, ProcessGroup, free_port, require_program, wait_until
 from tests.web.api.acting import ACTING, TOKEN
 
 ARGUMENTS = [
@@ -55,8 +55,7 @@ class Server:
             "IC_DATA_DIR": str(self.data),
             "IC_OPERATOR_TOKEN": TOKEN,
             "IC_DEMO_SECONDS": "0",
-            "IC_ALERT_ACCESS": "anybody",
-            "IC_ANONYMOUS": "viewer",  # test_visitor.py has the default.
+            **TRUSTED_NETWORK,  # test_visitor.py has the defaults.
         }
         self._running: ProcessGroup | None = None
 

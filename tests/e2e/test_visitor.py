@@ -74,7 +74,7 @@ class RecordingTab(Tab):
         await self.go(address, until='"is_hydrated_rx_state_":true')
 
     def call_every_handler(self, handlers, incident):
-        form = {"incident": incident, "do": "note", "question": "What happened, and who wrote a note?", "q": "zq"}
+        form = {"incident": incident, "do": "note", "question": "What happened, and who wrote a note?", "seed": "x"}
         samples = {str: incident, int: 0, float: 0.0, bool: True}
         for name, parameters in handlers.items():
             self._emit(name, {parameter.name: samples.get(parameter.annotation, form) for parameter in parameters})

@@ -22,6 +22,7 @@ async def commander(home: Home, *, summarises: bool = False, **settings: object)
     """One that serves from a home, on a trusted network unless the settings have alert secrets."""
     if "alert_secrets" not in settings:
         settings.setdefault("alert_access", "anybody")
+    settings.setdefault("anonymous", "viewer")
     configured = Settings(
         data_dir=home.key.parent, database_url=home.url, workflow_database_url="", notify_urls=[]
     ).model_copy(update=settings)

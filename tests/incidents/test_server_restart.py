@@ -29,6 +29,7 @@ async def serving(server: PostgresServer, tmp_path: Path) -> AsyncIterator[Comma
         workflow_database_url="",
         notify_urls=[],
         alert_access="anybody",
+        anonymous="viewer",
     )
     async with open_worker(build_commander(settings)) as commander:
         yield commander

@@ -15,7 +15,7 @@ from incident_commander.server.composition import build_commander, open_worker
 
 from .. import http_client
 from ..forked import ForkedGroup
-from ..running import ProcessGroup, free_port
+from ..running import TRUSTED_NETWORK, ProcessGroup, free_port
 from .amazon import SnsOfMoto
 
 START_SECONDS = 300.0
@@ -62,7 +62,7 @@ def processes(folder: Path, moto: str = "", port: int = 0, **settings: str) -> I
         "tests.loopback.installation:application",
     ]
     kept = {name: value for name, value in os.environ.items() if not name.startswith("IC_")}
-    env = {**kept, "IC_DATA_DIR": str(folder / "data"), "MOTO_URL": moto, "IC_ALERT_ACCESS": "anybody", **settings}
+    env = {**kept, "IC_DATA_DIR": str(folder / "data"), "MOTO_URL": moto, **TRUSTED_NETWORK, **settings}
     with ForkedGroup(command, log=folder / "log", env=env) as group:
         group.wait_until(lambda: http_client.get(f"{url}/health").status_code == 200, START_SECONDS, "the installation")
         yield url, group

@@ -9,7 +9,7 @@ import pytest
 from .. import http_client
 from ..forked import ForkedGroup
 from ..http_server import QuietHandler, http_server
-from ..running import REPOSITORY, free_port
+from ..running import REPOSITORY, TRUSTED_NETWORK, free_port
 
 pytestmark = pytest.mark.usefixtures("processes")
 
@@ -35,7 +35,7 @@ def test_a_kill_during_each_step_of_an_escalation_skips_nobody(tmp_path):
 
     seen, port = set(), free_port()
     env = {"PATH": os.environ["PATH"], "PYTHONPATH": str(REPOSITORY), "IC_NOTIFY_FILE": "notify.toml"}
-    env["IC_ALERT_ACCESS"] = "anybody"
+    env |= TRUSTED_NETWORK
     worker = ["incident_commander", "worker", "--port", port]
     alert = {"name": "Errors", "service": "checkout", "severity": "critical"}
     with http_server(Receiver) as url:

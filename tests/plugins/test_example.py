@@ -23,7 +23,7 @@ from ..fixes import sites
 from ..incidents.people import test_orders as orders
 from ..incidents.scripted import CATALOGUE, SCALED, scripted_incident
 from ..incidents.serving import commander, handed_over
-from ..running import REPOSITORY, ProcessGroup
+from ..running import REPOSITORY, TRUSTED_NETWORK, ProcessGroup
 from .conftest import EXAMPLE, WEBHOOK
 
 SECRET = "a-long-secret-of-the-sender-0123456789"
@@ -156,7 +156,7 @@ def test_it_works_from_its_wheel_next_to_ours_outside_the_checkout(tmp_path, spo
     folder.mkdir()
     options = json.dumps({"spool": {"folder": str(spool)}})
     env = {"PATH": os.defpath, "HOME": str(tmp_path), "IC_PLUGIN_OPTIONS": options, "IC_PORT": str(port)}
-    env["IC_ALERT_ACCESS"] = "anybody"
+    env |= TRUSTED_NETWORK
 
     def run(*command, cwd=folder) -> str:
         done = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True)

@@ -117,8 +117,8 @@ def _up(
 ) -> Iterator[Product]:
     port = find_free_port()
     command: list[str | Path] = [find_program(checkout), "up", "--port", str(port)]
-    # The load generators send no secret, and only this machine can reach the temporary server.
-    variables = {"IC_ALERT_ACCESS": "anybody", **env, "IC_DATA_DIR": str(folder / "data")}
+    # The load generators send no credentials, and only this machine can reach the temporary server.
+    variables = {"IC_ALERT_ACCESS": "anybody", "IC_ANONYMOUS": "viewer", **env, "IC_DATA_DIR": str(folder / "data")}
     with ProcessGroup(command, log=folder / "log", env=variables) as group:
         url = f"http://127.0.0.1:{port}"
         group.wait_until(lambda: is_ready(url), SERVED_SECONDS, "a server that answers")

@@ -172,10 +172,10 @@ def authorise_plan(
     if decision == by_trust and level == highest == "approve":
         reasons.insert(0, "This action always needs approval." if catalogue[name].approval_only else IRREVERSIBLE)
     elif decision == by_trust:
-        reasons += [
-            _BY_LEVEL[level],
-            "" if standing.reason == DEFAULT_LEVEL else format_clause_as_sentence(standing.reason),
-        ]
+        reasons.append(_BY_LEVEL[level])
+        # Visitors can read a demo incident, and the level's reason can name a person and quote them.
+        if standing.reason != DEFAULT_LEVEL and not incident.traits.simulated:
+            reasons.append(format_clause_as_sentence(standing.reason))
     return Authorisation(
         decision=decision,
         rule=by_policy.rule if decision == by_policy.decision else TRUST_RULE,

@@ -14,11 +14,7 @@ MAX_ROWS = 100
 
 
 class TrialModeView(Value):
-    """The state of trial mode. The texts are empty while it is off.
-
-    Attributes:
-        by, reason, latest_end: These are empty for a viewer who may read no service.
-    """
+    """The state of trial mode. The texts are empty while it is off."""
 
     on: bool = False
     headline: str = ""
@@ -36,13 +32,12 @@ class WithheldRow(Value):
     why: Verbatim
 
 
-def build_trial_mode_view(trial: TrialMode | None, *, may_read: bool = True) -> TrialModeView:
-    """Return the state of trial mode. Everybody learns that paging is off and until when, even before signing in."""
+def build_trial_mode_view(trial: TrialMode | None) -> TrialModeView:
+    """Return the state of trial mode."""
     if trial is None:
         return TrialModeView()
-    view = TrialModeView(on=True, headline=trial.headline)
-    details = {"by": trial.by, "reason": trial.reason, "latest_end": format_utc_date_and_time(trial.latest_end)}
-    return view.updated(details) if may_read else view
+    latest_end = format_utc_date_and_time(trial.latest_end)
+    return TrialModeView(on=True, headline=trial.headline, by=trial.by, reason=trial.reason, latest_end=latest_end)
 
 
 def build_withheld_page_rows(record: IncidentRecord) -> tuple[WithheldRow, ...]:

@@ -53,6 +53,7 @@ async def team_in(folder, operator_token=TOKEN, **settings):
     """Yield a team on a trusted network, unless the settings have alert secrets or say who may send alerts."""
     if "alert_secrets" not in settings:
         settings.setdefault("alert_access", "anybody")
+    settings.setdefault("anonymous", "viewer")
     with patch.multiple(Lifecycle, respond=AsyncMock(), practise=AsyncMock()):
         commander = build_commander(Settings(data_dir=folder, operator_token=operator_token, **settings))
         commander.operations.ledger_verifier = LedgerVerifier(commander.database, InThread(1))

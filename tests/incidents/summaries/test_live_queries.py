@@ -212,7 +212,11 @@ async def test_a_server_summarises_prometheus_and_loads_any_metric_within_the_ma
     monkeypatch.setattr(discovery, "MAX_SERIES_PER_SERVICE", 35)
     with remembering(tmp_path, two_worlds) as (_, url):
         settings = Settings(
-            data_dir=tmp_path / "data", prometheus_url=url, prometheus_match='world="ours"', alert_access="anybody"
+            data_dir=tmp_path / "data",
+            prometheus_url=url,
+            prometheus_match='world="ours"',
+            alert_access="anybody",
+            anonymous="viewer",
         )
         async with open_worker(build_commander(settings, summarises=True)) as serving:
             (incident,) = await post(serving, {"alertname": "Big", "service": "cart", "severity": "critical"})

@@ -45,7 +45,7 @@ def settings(account, folder, options, *, is_live=False):
     found = {
         "IC_DATA_DIR": str(folder / "data"),
         "IC_OPERATOR_TOKEN": TOKEN,
-        "IC_ALERT_ACCESS": "anybody",
+        **TRUSTED_NETWORK,
         "AWS_ENDPOINT_URL": account.url,
         "AWS_ACCESS_KEY_ID": account.key,
         "NO_PROXY": "127.0.0.1",

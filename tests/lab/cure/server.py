@@ -59,6 +59,7 @@ class Server:
             "IC_PORT": str(self._address[1]),
             "IC_OPERATOR_TOKEN": self._token,
             "IC_ALERT_ACCESS": "anybody",  # The lab's Alertmanagers have no secret.
+            "IC_ANONYMOUS": "viewer",
             "PYTHONPATH": str(PROJECT),
             "HOME": str(self._folder),
             "OPENBLAS_NUM_THREADS": "1",

@@ -7,7 +7,7 @@ import pytest
 from tests import http_client
 from tests.forked import ForkedGroup
 from tests.mock_twilio import PUBLIC_URL, deliver, mock_twilio, reply
-from tests.running import REPOSITORY, free_port
+from tests.running import REPOSITORY, TRUSTED_NETWORK, free_port
 
 from .conftest import ANA, BEN, PEOPLE, ROUTES
 
@@ -19,7 +19,7 @@ def test_a_report_a_key_press_and_a_reply_work_behind_a_proxy_and_across_a_kill(
     address, worker = f"http://127.0.0.1:{port}", ["incident_commander", "worker", "--port", port]
     (tmp_path / "notify.toml").write_text(PEOPLE + ROUTES)
     env = {"PATH": os.environ["PATH"], "PYTHONPATH": str(REPOSITORY), "IC_NOTIFY_FILE": "notify.toml"}
-    env["IC_ALERT_ACCESS"] = "anybody"
+    env |= TRUSTED_NETWORK
 
     def page(number, *, is_call=False):
         def find():

@@ -57,6 +57,7 @@ def folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("IC_DATA_DIR", str(tmp_path / "data"))
     monkeypatch.setenv("IC_ALERT_ACCESS", "anybody")
+    monkeypatch.setenv("IC_ANONYMOUS", "viewer")
     monkeypatch.setattr(startup, "RETRY_SECONDS", 0.01)
     monkeypatch.setattr("incident_commander.server.cli.worker.configure_logs", lambda _: None)
 

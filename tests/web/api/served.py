@@ -33,8 +33,12 @@ class Served:
 
 
 def on_trusted_network(database: Database, access: Authenticator | None = None) -> Permission:
-    """Return the permissions of an installation in which alerts need no secret."""
-    return Permission(Identity(Settings.model_construct(alert_access="anybody"), database, access or authenticator()))
+    """Return the permissions of an installation in which alerts need no secret, and reading needs no sign-in."""
+    return Permission(
+        Identity(
+            Settings.model_construct(alert_access="anybody", anonymous="viewer"), database, access or authenticator()
+        )
+    )
 
 
 def api_over(

@@ -40,6 +40,7 @@ from ..local_times import localise_view_times
 from ..memory import build_memory_views
 from ..operations import Operations
 from ..operator import (
+    KillSwitchView,
     build_fault_rows,
     build_kill_switch_view,
     build_quarantine_rows,
@@ -49,7 +50,7 @@ from ..ops import OpsView, SilenceRow
 from ..real_actions import check_real_actions
 from ..recording.folder import RecordingsFolder
 from ..reports.postmortems import load_visible_pins
-from ..trial_mode import build_trial_mode_view
+from ..trial_mode import TrialModeView, build_trial_mode_view
 from .address import BACKTEST, RECORDING, PageAddress, build_incident_href, is_within
 from .attention import News, find_newest_announcement
 from .demo import build_demo_views
@@ -88,10 +89,10 @@ class Pages:
 
     async def bar(self, within: tuple[str, ...] | None = None) -> OpsView:
         """Return the data of the navigation bar, for viewers who may read the services in `within`."""
+        if within == ():
+            return OpsView(needs_you=0, news=News(), kill_switch=KillSwitchView(), trial_mode=TrialModeView())
         async with self.operations.database.read() as unit:
-            trial = build_trial_mode_view(await load_active_trial_mode(unit, datetime.now(UTC)), may_read=within != ())
-            if within == ():
-                return OpsView(needs_you=0, news=News(), kill_switch=OpsView().kill_switch, trial_mode=trial)
+            trial = build_trial_mode_view(await load_active_trial_mode(unit, datetime.now(UTC)))
             now = await read_silences_at(unit, datetime.now(UTC))
             return OpsView(
                 needs_you=(await unit.incident_list.counts(Filters(within=within), now, over=False))["needs_you"],

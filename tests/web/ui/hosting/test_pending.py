@@ -14,7 +14,7 @@ from incident_commander.web.ui.hosting.pending import PendingPages
 from tests import http_client
 from tests.forked import ForkedGroup
 from tests.http_server import QuietHandler, http_server
-from tests.running import free_port, wait_until
+from tests.running import TRUSTED_NETWORK, free_port, wait_until
 
 
 @pytest.mark.full
@@ -37,7 +37,7 @@ def test_alerts_are_paged_during_the_build_and_after_it_fails(tmp_path):
     url = f"http://127.0.0.1:{port}"
     env = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))}
     env |= {"IC_HOST": "127.0.0.1", "IC_PORT": str(port), "IC_CACHE_DIR": str(cache), "IC_DATA_DIR": str(tmp_path)}
-    env["IC_ALERT_ACCESS"] = "anybody"
+    env |= TRUSTED_NETWORK
     with http_server(Channel) as channel, contextlib.ExitStack() as stack:
         env["IC_NOTIFY_URLS"] = json.dumps([channel.replace("http", "json")])
         with hold_file_lock(cache / "tools/build.lock"):  # the build waits for this lock
