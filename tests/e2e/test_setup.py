@@ -6,6 +6,7 @@ import time
 import pytest
 from playwright.sync_api import expect
 
+from incident_commander.core.access import KeptToken
 from tests.e2e.conftest import Server, Viewer
 from tests.llm.model_server import model_server
 from tests.llm.scripted import reading_the_changes
@@ -100,8 +101,10 @@ def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
     page.context.grant_permissions(["clipboard-read", "clipboard-write"])
     expect(page.locator("#setup-progress")).to_have_text("Steps completed: 0 of 4.")
 
-    hint = page.locator("#become-admin p code").first.inner_text()
-    (token,) = re.findall(rf"^{hint}\s+(\S+)", (tmp_path / "server.log").read_text(), re.MULTILINE)
+    expect(page.locator("#become-admin")).to_contain_text("incident-commander sign-in")
+    log = (tmp_path / "server.log").read_text()
+    assert not re.search("Operator token:|#sign-in=", log), "the server's log has no secret"
+    token = KeptToken(tmp_path / "data" / "keys").make()
     page.get_by_role("button", name="Sign in as an admin").click()
     page.locator("#operator").get_by_label("Name").fill("Ada")
     page.get_by_label("Operator token", exact=True).fill(token)

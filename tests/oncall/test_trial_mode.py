@@ -272,13 +272,13 @@ async def test_a_declaration_pages_although_a_real_alert_of_its_service_is_firin
         assert await shop.fire("Latency") == await shop.wait(60) == []
 
 
-async def test_a_visitor_who_must_sign_in_learns_only_that_paging_is_off_and_until_when(tmp_path):
+async def test_a_visitor_who_must_sign_in_does_not_learn_that_paging_is_off(tmp_path):
     async with team(tmp_path, ROUTES) as shop:
         await set_trial_mode(shop.database, datetime.now(UTC))
         pages = Pages(MockedOperations(shop.database), Mock())
-        shown = (await pages.bar(within=())).trial_mode
-        assert shown.headline.startswith("Trial mode is on: paging is off until")
-        assert (shown.by, (await pages.bar()).trial_mode.by) == ("", "Ada")
+        assert not (await pages.bar(within=())).trial_mode.on
+        shown = (await pages.bar()).trial_mode
+        assert (shown.by, shown.headline.startswith("Trial mode is on: paging is off until")) == ("Ada", True)
 
 
 async def test_a_team_that_acknowledged_its_part_in_the_trial_is_not_paged_when_it_ends(tmp_path):

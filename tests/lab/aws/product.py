@@ -45,7 +45,8 @@ def settings(account, folder, options, *, is_live=False):
     found = {
         "IC_DATA_DIR": str(folder / "data"),
         "IC_OPERATOR_TOKEN": TOKEN,
-        **TRUSTED_NETWORK,
+        "IC_ALERT_ACCESS": "anybody",
+        "IC_ANONYMOUS": "viewer",
         "AWS_ENDPOINT_URL": account.url,
         "AWS_ACCESS_KEY_ID": account.key,
         "NO_PROXY": "127.0.0.1",

@@ -11,6 +11,7 @@ import pytest
 from incident_commander.core.access import KeptToken
 from incident_commander.core.access.token import hash_token
 from tests.running import REPOSITORY, ProcessGroup, free_port
+from tests.terminal import recorded_terminal
 
 from .test_mistakes import run
 
@@ -55,7 +56,7 @@ def test_a_token_that_is_none_is_refused_at_the_start_without_being_shown(tmp_pa
     assert "too-short" not in done.stderr + done.stdout
 
 
-def test_the_first_start_shows_the_token_and_no_later_one_does(tmp_path: Path) -> None:
+def test_the_first_start_in_a_terminal_shows_the_token_and_no_later_one_does(tmp_path: Path) -> None:
     command: list[str | Path] = [Path(sys.executable).with_name("incident-commander"), "up", "--port", str(free_port())]
     env = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))}
     env |= {
@@ -64,8 +65,10 @@ def test_the_first_start_shows_the_token_and_no_later_one_does(tmp_path: Path) -
         "PYTHONPATH": str(REPOSITORY),
     }
     log = tmp_path / "log"
-    with ProcessGroup(command, log=log, cwd=tmp_path, env=env) as group:
-        group.wait_until(lambda: TOKEN.search(log.read_text()) is not None, 60, "the token")
+    with recorded_terminal(log) as device:
+        in_terminal = ["bash", "-c", f'exec "$@" >{device}', "bash", *command]
+        with ProcessGroup(in_terminal, log=log, cwd=tmp_path, env=env) as group:
+            group.wait_until(lambda: TOKEN.search(log.read_text()) is not None, 60, "the token")
     token = made_by(log.read_text())
     kept = KeptToken(tmp_path / "data" / "keys")
     assert kept.digest() == hash_token(token)
