@@ -6,6 +6,7 @@ from .base import Value
 
 ON_CALL_PATH = "/ops/on-call"
 SETUP_PATH = "/ops/setup"
+SYSTEM_PATH = "/ops/system"
 STATE_NAMES = {"down": "Down", "degraded": "Degraded", "ok": "Healthy", "off": "Not set up"}
 """The display name of each health state, worst first. A dependency that is not set up does not count as failed."""
 UNPROVEN_NAMES = {"valid": "Valid", "untested": "Not tested"}

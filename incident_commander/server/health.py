@@ -21,6 +21,8 @@ from incident_commander.web.setup.checks import NO_POLICY, build_source_health_r
 from incident_commander.web.setup.live import LiveConnections
 from incident_commander.web.setup.live_model import LiveModel
 
+from .operating.backup.health import check_backups
+
 if TYPE_CHECKING:
     from incident_commander.alerts.sqs import QueueState
     from incident_commander.llm.ai_services import AiServices
@@ -48,6 +50,8 @@ async def build_health_rows(
             resolutions = await check_resolutions(unit, database.now())
         events = newest[0].sequence if newest else 0
         notifying = (*await notifications.state(), *await broken_parts(), *resolutions)
+        failing = {row.name for row in notifying}
+        backups = tuple(row for row in await check_backups(settings, database) if row.name not in failing)
         stored = HealthRow(name="database", state="ok", detail=describe_database_url(settings.resolved_database_url()))
         ledger = HealthRow(name="ledger", state="ok", detail=f"It contains {format_count(events, 'event')}.")
     except (DatabaseClosed, SQLAlchemyError) as error:
@@ -55,9 +59,11 @@ async def build_health_rows(
         ledger = HealthRow(name="ledger", state="down", detail="It is stored in the database, which is down.")
         detail = "They are stored in the database, which is down."
         notifying = (HealthRow(name="notifications", state="down", detail=detail),)
+        backups = ()
     rows: tuple[HealthRow, ...] = (
         stored,
         ledger,
+        *backups,
         *exports.values(),
         HealthRow(
             name="analysis", state="ok", detail=f"Analysis runs in {format_count(analysts.processes, 'worker')}."

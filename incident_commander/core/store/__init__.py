@@ -1,7 +1,7 @@
 """The database layer, which contains the tables, all queries, and the ledger."""
 
 from .data_version import NewerData, check_data_version
-from .database import Database, DatabaseClosed, SchemaMissing, Unit, is_unavailable
+from .database import Database, DatabaseClosed, DatabaseLost, SchemaMissing, Unit, is_unavailable
 from .dialect import DatabaseUnusable, check_database
 from .ledger import KeyReused, Ledger, LedgerBroken
 from .ledger_key import LedgerKeyUnusable
@@ -34,6 +34,7 @@ __all__ = [
     "CountedCall",
     "Database",
     "DatabaseClosed",
+    "DatabaseLost",
     "DatabaseUnusable",
     "DemoRunRepository",
     "EndpointReport",

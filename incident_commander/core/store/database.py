@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from cryptography.fernet import Fernet
-from sqlalchemy import func, select
+from sqlalchemy import exists, func, or_, select
 from sqlalchemy.exc import (
     DatabaseError,
     InterfaceError,
@@ -67,6 +67,7 @@ from .search.remasking import Remasking
 from .tables import DemoRunRow, EventRow
 from .upkeep.archive import Archive
 from .upkeep.change_mark import MIN_MARKS_APART_SECONDS, ReadMark, mark_change, open_change_mark
+from .upkeep.contents import WORTH_KEEPING
 from .upkeep.earlier_secrets import EarlierSecrets
 from .upkeep.held_pages import UnstoredPages
 from .upkeep.outage import is_outage, is_refused_write, lacks_schema
@@ -95,6 +96,17 @@ The runs are counted separately, because starting or ending a run does not write
 
 class DatabaseClosed(Exception):
     """The database was used before `open` or after `close`."""
+
+
+class DatabaseLost(DatabaseClosed, DatabaseUnusable):
+    """A server has run with the data folder, but the database is empty. Anybody may read the message."""
+
+    def __str__(self) -> str:
+        return (
+            "the database is empty, although this installation has been used, so no alert is accepted; check "
+            "IC_DATABASE_URL, or run `incident-commander restore FILE`, or give up the data with "
+            "`incident-commander migrate --start-empty`"
+        )
 
 
 class SchemaMissing(Exception):
@@ -173,6 +185,10 @@ class Unit:
         await self.ledger.append_all(held.events)
         await self.flush()
 
+    async def has_something_to_lose(self) -> bool:
+        """Return whether there is saved configuration, an account or a real incident."""
+        return bool(await self._session.scalar(select(or_(*map(exists, WORTH_KEEPING)))))
+
     async def flush(self) -> None:
         """Write the pending incidents and alerts, and the grouping data about them."""
         await self.incidents.flush()
@@ -218,6 +234,7 @@ class Database:
         activity: Whether this process is idle. Each change that subscribers are notified of wakes it.
         failed_at: When a write last failed because of an outage, on the monotonic clock.
         refused_at: When that was because the database was full or read-only.
+        is_lost: Whether the database stays closed because its data is gone.
         committed_at: When a write last succeeded, on the monotonic clock.
     """
 
@@ -227,6 +244,7 @@ class Database:
         self._key_source = ledger_key
         self.activity = Activity()
         self.failed_at = self.refused_at = self.committed_at = self._marked_at = -math.inf
+        self.is_lost = False
         self._announced = self._demo_runs = 0
         self._engines: _Engines | None = None
         self._key: LedgerKey | None = None
@@ -469,7 +487,7 @@ class Database:
 
     def _opened(self) -> tuple[_Engines, LedgerKey]:
         if self._engines is None or self._key is None:
-            raise DatabaseClosed("the database is not open; call open() first")
+            raise DatabaseLost if self.is_lost else DatabaseClosed("the database is not open; call open() first")
         return self._engines, self._key
 
     def _note_failure(self, error: BaseException) -> None:

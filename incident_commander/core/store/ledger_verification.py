@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from pydantic import BaseModel, ConfigDict
+from pydantic import BaseModel, ConfigDict, Field
 from sqlalchemy import Connection, RowMapping, func, select
 from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncSession
@@ -32,7 +32,17 @@ HEAD_ID = 1
 _TABLE, _HEAD_TABLE = (EventRow.metadata.tables[name] for name in ("ledger_events", "ledger_head"))
 SIGNED_HEAD = select(*(_HEAD_TABLE.c[name] for name in SignedHead._fields)).where(_HEAD_TABLE.c.id == HEAD_ID)
 _FIELDS = tuple(name for name, field in Event.model_fields.items() if not field.exclude)
-_COLUMNS = tuple(_TABLE.c[name] for name in (*_FIELDS, "seal"))
+SECOND_SEAL_PREFIX = "second seal "
+"""Begins the name of the value that holds an event's seal by a new key, if the first key was lost. The hash follows."""
+KEY_REPLACED_PREFIX = "key-replaced/"
+"""Begins the key of the event that follows those which have a second seal."""
+_VALUES = EventRow.metadata.tables["named_values"]
+_SECOND_SEAL = select(_VALUES.c.document).where(_VALUES.c.name == SECOND_SEAL_PREFIX + _TABLE.c.hash)
+_SEAL = func.coalesce(_SECOND_SEAL.scalar_subquery(), _TABLE.c.seal).label("seal")
+_COLUMNS = (*(_TABLE.c[name] for name in _FIELDS), _SEAL)
+_KEY_REPLACED_AT = select(func.max(_TABLE.c.sequence)).where(
+    _TABLE.c.kind == "settings.changed", _TABLE.c.key.startswith(KEY_REPLACED_PREFIX)
+)
 _MOVED = "moved: it does not follow the event before it"
 _BATCH = 500
 """The number of events to read at a time. A thread verifies this many in about 100 ms."""
@@ -48,6 +58,8 @@ class LedgerReport(BaseModel):
         reason: What is wrong, or empty if nothing is.
         checked_from: The sequence number at which this check began. The events before it passed an earlier check.
         full_check_at: When `ledger verify` last found the whole ledger valid, or None if that is unknown.
+        sealed_again: How many of the first events were restored without the key that had sealed them. They are known
+            to be unchanged only since that restore. Only a check of the whole ledger counts them.
     """
 
     model_config = ConfigDict(frozen=True)
@@ -58,6 +70,7 @@ class LedgerReport(BaseModel):
     reason: str = ""
     checked_from: int = 1
     full_check_at: datetime | None = None
+    sealed_again: int = Field(default=0, exclude_if=lambda count: not count)
 
 
 class ChainPosition(NamedTuple):
@@ -81,7 +94,8 @@ async def verify_ledger(session: AsyncSession, key: LedgerKey, read_archives: Re
     except DatabaseError as error:
         problem = str(error.orig)
     if problem is None:
-        return report
+        replaced_at = await session.scalar(_KEY_REPLACED_AT) or 1
+        return report.model_copy(update={"sealed_again": replaced_at - 1})
     return LedgerReport(valid=False, events=report.events, reason=f"the database's integrity check failed: {problem}")
 
 
@@ -123,10 +137,12 @@ def find_damaged_event(connection: Connection, rows: Sequence[RowMapping], key: 
     for first in range(0, len(neighbours), _BATCH):
         stored = connection.execute(query.where(_TABLE.c.sequence.in_(neighbours[first : first + _BATCH])))
         links |= {sequence: (previous_hash, own_hash) for sequence, previous_hash, own_hash in stored}
+    own = _TABLE.c.sequence.in_([row["sequence"] for row in rows])
+    seals = {row.sequence: row.seal for row in connection.execute(select(_TABLE.c.sequence, _SEAL).where(own))}
     for row in rows:
         sequence = row["sequence"]
         previous = links[sequence - 1][1] if sequence - 1 in links else row["previous_hash"]
-        if reason := _wrong_with(dict(row), previous, key):
+        if reason := _wrong_with({**row, "seal": seals[sequence]}, previous, key):
             return sequence, f"event {sequence}: {reason}"
         if sequence + 1 in links and links[sequence + 1][0] != row["hash"]:
             return sequence + 1, f"event {sequence + 1}: {_MOVED}"

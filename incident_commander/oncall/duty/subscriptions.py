@@ -66,6 +66,11 @@ async def grants_calendar_access(database: Database, key: str, schedule: str, pe
     return keys is not None and key.isascii() and hmac.compare_digest(key, keys.of(schedule, person))
 
 
+async def has_calendar_links(unit: Unit) -> bool:
+    """Return whether a link to a calendar was ever shown, so that somebody may have one."""
+    return await unit.values.has(_SECRET)
+
+
 async def reset_subscriptions(database: Database, by: str) -> None:
     """Replace all keys, which invalidates every existing subscription URL, and record the reset in the ledger."""
     async with database.write() as unit:

@@ -44,11 +44,8 @@ _COMMANDS = {
     "setup": (".setup:app", "Create AI resources, a dashboard and alarms in AWS."),
     "deploy": (".deploy:deploy", "Apply the AWS stacks of a stage, upload the pages and run smoke tests."),
     "migrate": (".prepare:migrate_command", "Migrate the database to the current schema."),
-    "backup": (".backup:backup", "Write the database, the key files and the archive to one file."),
-    "restore": (
-        ".backup:restore",
-        "Restore a backup to an empty SQLite or PostgreSQL database, and verify its ledger.",
-    ),
+    "backup": (".backup:backup", "Write the database and the archive to one file, and the keys to another."),
+    "restore": (".backup:restore", "Restore a backup to SQLite or PostgreSQL, and verify its ledger."),
     "build-pages": (
         ".prepare:build_pages",
         "Build the pages and the manual before the first start, for example in a container image.",

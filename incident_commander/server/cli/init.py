@@ -26,6 +26,7 @@ from incident_commander.web.setup.starter_files import StarterFile, build_starte
 from incident_commander.web.views.setup.coverage import CONFIRMING, format_call_graph_lines
 
 from ..connections import create_routing, create_telemetry_sources
+from ..operating.backup.lost_database import require_database
 from ..operating.data_folder import prepare_data_folder
 from ..operating.saved_settings import read_saved_settings
 from .init_model import ModelStep, apply_settings_change
@@ -141,6 +142,7 @@ def _policy_only() -> tuple[StarterFile, ...]:
 def _open_installation(settings: Settings) -> bool:
     """Print where the settings are saved, create the installation if there is none, and return whether it is new."""
     url = settings.resolved_database_url()
+    require_database(settings)
     is_new = not has_schema(url)
     place = describe_installation(settings)
     if is_new:

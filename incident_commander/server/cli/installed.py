@@ -23,6 +23,8 @@ from incident_commander.core.store import (
 )
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 
+from ..operating.backup.lost_database import require_database
+
 
 def is_interactive() -> bool:
     """Return whether a person at a terminal can answer questions."""
@@ -45,6 +47,8 @@ def run_on_database[T](what: str, work: Callable[[Database], Awaitable[T]], *, a
         accept_newer_data: Whether to open the data of a newer release.
     """
     settings = _read_database_settings()
+    with exit_on_error(DatabaseUnusable, what=what):
+        require_database(settings)
     if not has_database(settings):
         exit_with_message(
             f"{what}: there is no database in {settings.data_dir.resolve()}; set IC_DATA_DIR, or run `up`"

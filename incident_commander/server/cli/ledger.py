@@ -43,6 +43,11 @@ def show_report(report: LedgerReport, *, as_json: bool = False) -> None:
     """Print the result of a verification, and exit with 1 if the ledger is not valid."""
     if as_json:
         typer.echo(report.model_dump_json())
+    elif report.valid and report.sealed_again:
+        typer.echo(
+            f"valid: {report.events} events. The first {report.sealed_again} were restored without their key. Their "
+            "chain is whole and they have not changed since the restore, but their original seals cannot be checked."
+        )
     elif report.valid:
         typer.echo(f"valid: {report.events} events, every one as it was written")
     else:

@@ -6,24 +6,18 @@ import typer
 
 from incident_commander.core.access import KeptToken, find_token_source
 from incident_commander.core.settings import Settings
-from incident_commander.core.store import DatabaseUnusable, check_database, describe_database_url
-from incident_commander.core.store.upkeep.dump import is_unused
+from incident_commander.core.store import DatabaseUnusable, check_database
 
 from ..operating.data_folder import prepare_data_folder
 from ..operating.preflight import describe_ignored_settings
-from ..operating.startup import prepare_start, read_server_settings, wait_for_port
-from ..process import has_installation_id, remember_port
+from ..operating.startup import prepare_start, recover_and_read_settings, wait_for_port
+from ..process import remember_port
 from .operator_token import format_new_token_message
-
-_LOST_DATA = (
-    "A server has run with this data folder before, so its incidents and saved routes may be missing. "
-    "If you did not intend this, stop the server, and check IC_DATABASE_URL or restore a backup."
-)
 
 
 def check_start(host: str, port: int) -> None:
     """Raise an error or exit with a message if a server cannot start at this address."""
-    settings, invalid = read_server_settings()
+    settings, invalid = recover_and_read_settings()
     for ignored in describe_ignored_settings():
         typer.echo(ignored, err=True)
     # The server checks the parts again, and reports those that it switches off.
@@ -44,12 +38,10 @@ def check_start(host: str, port: int) -> None:
 
 
 def _warn_of_databases(settings: Settings) -> None:
-    """Warn about a database that cannot be used, or that has lost its data. Neither keeps the server from starting."""
+    """Warn about a database that cannot be used. That does not keep the server from starting."""
     for url in dict.fromkeys((settings.resolved_database_url(), settings.resolved_workflow_database_url())):
         try:
             check_database(url)
-            if url == settings.resolved_database_url() and has_installation_id(settings.data_dir) and is_unused(url):
-                typer.echo(f"{describe_database_url(url)} is empty. {_LOST_DATA}", err=True)
         except DatabaseUnusable as error:
             typer.echo(
                 f"{error}\nThe pages are served now; the incident response starts when the database can be used.",

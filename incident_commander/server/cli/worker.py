@@ -17,7 +17,7 @@ from ..operating.jobs import run_background_jobs
 from ..operating.logs import configure_logs
 from ..operating.preflight import describe_ignored_settings
 from ..operating.saved_settings import warn_of_open_intake
-from ..operating.startup import exit_if_settings_were_missed, prepare_start, read_server_settings, wait_for_port
+from ..operating.startup import exit_if_settings_were_missed, prepare_start, recover_and_read_settings, wait_for_port
 from ..process import KEEP_ALIVE_SECONDS, allow_many_connections, switch_threads_often
 
 DRAIN_SECONDS = 10
@@ -31,7 +31,7 @@ def worker(
     host: str = typer.Option(None, help="The address to listen on. [default: IC_HOST or 127.0.0.1]"),
 ) -> None:
     """Accept alerts, serve the API and respond to incidents, without the web interface. Stop it with Ctrl-C."""
-    settings, invalid = read_server_settings()
+    settings, invalid = recover_and_read_settings()
     settings = settings.model_copy(
         update={"host": remove_address_brackets(host or settings.host), "port": port or settings.port}
     )

@@ -8,7 +8,8 @@ from functools import partial
 from incident_commander.alerts.alarms import watch
 from incident_commander.core.access.rechecks import RECHECK_SECONDS, SignOnRechecks
 from incident_commander.core.configuration import watcher
-from incident_commander.core.store import upgrade_schema
+from incident_commander.core.store import DatabaseLost, upgrade_schema
+from incident_commander.core.store.upkeep.contents import is_blank
 from incident_commander.incidents import expiry
 from incident_commander.incidents.backtest import shadow
 from incident_commander.incidents.coordination import endings, reminders
@@ -31,6 +32,10 @@ from incident_commander.web.setup.self_test.service import REQUEST_SECONDS
 from incident_commander.web.setup.service import UPLOAD_SECONDS
 
 from ..operating import disk_watch, remasking, retention
+from ..operating.backup import copying
+from ..operating.backup.last_restore import announce_restore
+from ..operating.backup.locks import hold_worker_lock
+from ..operating.backup.lost_database import is_database_lost
 from ..operating.data_folder import prepare_data_folder
 from ..operating.jobs import (
     Job,
@@ -67,15 +72,22 @@ async def open_worker(commander: Commander, *, wait: bool = True) -> AsyncIterat
             and paging start without them in either case.
 
     Raises:
+        DatabaseLost: The data folder has been used, but the database is empty.
         LedgerKeyUnusable: The ledger's key cannot be used.
     """
     settings, database, leadership = commander.settings, commander.database, commander.leadership
     prepare_data_folder(settings)
-    await asyncio.to_thread(upgrade_schema, settings.resolved_database_url())
-    await commander.company.lead(False)
-    await database.open()
     async with contextlib.AsyncExitStack() as stack:
+        stack.enter_context(hold_worker_lock(settings))
+        database.is_lost = await asyncio.to_thread(is_database_lost, settings)
+        if database.is_lost:
+            raise DatabaseLost
+        await asyncio.to_thread(upgrade_schema, settings.resolved_database_url())
+        await commander.company.lead(False)
+        await database.open()
         stack.push_async_callback(database.close)
+        if await asyncio.to_thread(is_blank, settings.resolved_database_url()):
+            await database.try_write()  # The database must look used before the folder does, or it would count as lost.
         stack.push_async_callback(commander.operations.setup.senders.close)
         refresh_names = partial(refresh_known_names, database)
         await refresh_names()
@@ -187,10 +199,14 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         create_periodic_job(UPLOAD_SECONDS, outside_storms(commander.operations.setup.upload_knowledge)),
         every(REQUEST_SECONDS, commander.operations.self_tests.advance),
         commander.scanner.run,
+        partial(announce_restore, commander.database, commander.notifications),
     ]
     if settings.oidc_issuer or settings.proxy_user_header:
         rechecks = SignOnRechecks(settings, commander.permission.identity.accounts)
         jobs.append(create_periodic_job(RECHECK_SECONDS, rechecks.recheck))
+    if file := commander.database.file:
+        copier = copying.DailyCopier(settings, commander.database, file, commander.leadership.problems)
+        jobs.append(every(copying.LOOK_SECONDS, outside_storms(copier.look)))
     if settings.risk_scan_minutes:
         send = partial(risk_notices.send_notices, commander.database, commander.notifications, RiskRoutes())
         jobs.append(create_periodic_job(commander.scanner.look_seconds, send))
@@ -219,6 +235,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
     finally:
         commander.leadership.leads = False
         commander.leadership.problems.pop(disk_watch.PART, None)
+        commander.leadership.problems.pop(copying.ROW_NAME, None)
         activity.wake()
         await commander.company.lead(False)
 

@@ -9,8 +9,13 @@ from incident_commander.core.files.private_files import create_private_folder
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store.upkeep.upgrade_backup import FOLDER_PREFIX
 
+COPIES_FOLDER = "daily-copies"
+ASIDE_PREFIX = "before-restore-"
+"""Begins the name of a folder with the files that were in the way of a restore."""
+
 _OWN = ("incident-commander.db*", "workflows.db*", "worker-*.lock", "installation-id", "keys", "keys/*.pub", "on-call",
-        "on-call/*", "archive", "home", "backtests", f"{FOLDER_PREFIX}*")  # fmt: skip
+        "on-call/*", "archive", "home", "backtests", COPIES_FOLDER, f"{ASIDE_PREFIX}*",
+        f"{FOLDER_PREFIX}*")  # fmt: skip
 """The files that earlier versions may have left readable by other users.
 
 Private keys are not listed, because a key that others can read is rejected instead.

@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 
 from prometheus_client import Counter
 
+from incident_commander.core.store import DatabaseLost
 from incident_commander.core.store.upkeep.outage import is_outage, summarise_database_error
 from incident_commander.core.utilities.activity import Activity
 
@@ -106,7 +107,7 @@ async def _succeeds(job: Job) -> bool:
             "job=<%s>, error=<%s> | failed, trying again",
             name,
             summarise_database_error(error),
-            exc_info=not is_outage(error),
+            exc_info=not (is_outage(error) or isinstance(error, DatabaseLost)),
         )
         return False
     return True

@@ -22,6 +22,8 @@ from incident_commander.oncall.routes.stored import SAVED_ROUTES, find_usable_ro
 from incident_commander.web.setup.saved import SAVED_CHANNELS
 
 from ..process import find_port_problem, has_installation_id
+from .backup.lost_database import require_database
+from .backup.recovery import recover_lost_database
 from .last_good import NothingStored, read_snapshot
 from .leadership import STATUS
 from .parts import ESSENTIAL, PARTS, URLS
@@ -45,10 +47,17 @@ def read_server_settings() -> tuple[Settings, dict[str, str]]:
     """
     settings, invalid = read_with_essentials(None)
     try:
+        require_database(settings)
         applied = load_saved_variables(settings)
     except DatabaseUnusable, UnsupportedDatabase, KeyUnavailable:
         return settings, invalid  # `exit_if_settings_were_missed` checks again when the database can be read.
     return read_with_essentials(applied)
+
+
+def recover_and_read_settings() -> tuple[Settings, dict[str, str]]:
+    """Replace a lost database if that is possible, and then return what `read_server_settings` does."""
+    recover_lost_database(read_with_essentials(None)[0])
+    return read_server_settings()
 
 
 def exit_if_settings_were_missed(settings: Settings) -> None:

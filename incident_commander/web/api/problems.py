@@ -30,7 +30,7 @@ from incident_commander.core.access.passwords import BadPassword
 from incident_commander.core.access.rights import BadRole, Forbidden
 from incident_commander.core.access.senders import UnknownSender
 from incident_commander.core.ports import UnknownDemoRun
-from incident_commander.core.store import DatabaseClosed, DatabaseUnusable, LedgerBroken, UnknownIncident
+from incident_commander.core.store import DatabaseClosed, DatabaseLost, DatabaseUnusable, LedgerBroken, UnknownIncident
 from incident_commander.core.store.manual_changes import NotPossible, WrongIncidentState
 from incident_commander.fixes.catalogue import OutOfBounds
 from incident_commander.fixes.policy.trust import BeyondTrust
@@ -230,9 +230,8 @@ def map_errors(app: FastAPI) -> None:
     @app.exception_handler(LedgerBroken)
     async def store_down(request: Request, error: Exception) -> JSONResponse:
         _log.error("path=<%s> | the database could not answer: %r", format_rejected_value(request.url.path), error)
-        what = (
-            str(error) if isinstance(error, LedgerBroken) else f"the database could not answer: {type(error).__name__}"
-        )
+        is_public = isinstance(error, LedgerBroken | DatabaseLost)
+        what = str(error) if is_public else f"the database could not answer: {type(error).__name__}"
         return _later("database", what, RETRY_AFTER_SECONDS)
 
     @app.exception_handler(Exception)

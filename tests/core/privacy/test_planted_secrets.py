@@ -20,7 +20,7 @@ from incident_commander.incidents.learning.knowledge import build_knowledge_arti
 from incident_commander.incidents.stage_context import load_record
 from incident_commander.incidents.summaries.storage import load_summary
 from incident_commander.llm.chat import ToolUse
-from incident_commander.server.operating.backup import write_backup
+from incident_commander.server.operating.backup.writing import write_backup
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from tests.incidents.model.test_model_investigations import investigated
@@ -94,9 +94,7 @@ class Places:
             assert (await unit.ledger.verify()).valid
         await asyncio.to_thread(write_backup, self.serving.settings, folder / "backup.zip")
         with ZipFile(folder / "backup.zip") as backup:
-            # The installation's own keys begin like any other private key of their type.
-            names = [name for name in backup.namelist() if not name.startswith("keys/")]
-            self.add("Backup", "".join(backup.read(name).decode(errors="replace") for name in names))
+            self.add("Backup", "".join(backup.read(name).decode(errors="replace") for name in backup.namelist()))
 
 
 async def respond_to(service, places, folder):

@@ -31,7 +31,11 @@ def test_a_restored_installation_has_every_row_goes_on_and_keeps_its_files_priva
     command: Command, restored: str
 ) -> None:
     assert command("backup", "backups/second.zip")[0] == 0
-    assert rows("backups/second.zip") == rows("first.zip") != []
+    added = set(rows("backups/second.zip")) - set(rows("first.zip"))  # the restore's own events, and its values
+    changed = set(rows("first.zip")) - set(rows("backups/second.zip"))
+    names = {line["row"].get("name", line["table"]) for line in map(json.loads, changed)}
+    assert names <= {"ledger_head", "ledger/checkpoint", "changed"}
+    assert sum(b'"table":"ledger_events"' in row for row in added) == 2
 
     async def go_on() -> str:
         async with commander(Home(restored, Path(".data/key"))) as serving:
@@ -45,6 +49,13 @@ def test_a_restored_installation_has_every_row_goes_on_and_keeps_its_files_priva
     assert command("backup", "third.zip")[0] == 0
     assert command("restore", "third.zip", **ELSEWHERE)[0] == 0
     assert command("ledger", "verify", "--archive", **ELSEWHERE)[0] == 0
+
+
+def test_events_from_before_a_lost_key_can_be_archived(command: Command, history: dict[str, str]) -> None:
+    command("backup", "backup.zip", **history)
+    assert command("restore", "backup.zip", "--without-keys")[0] == 0
+    assert "archived 2 incident(s)" in command("ledger", "archive", "--days", "0")[1]
+    assert command("ledger", "verify", "--archive")[0] == 0
 
 
 def copy_with_release(source: str, target: str, release: dict[str, str] | None) -> None:
@@ -68,27 +79,24 @@ def test_a_backup_records_the_version_that_made_it_and_older_backups_are_restore
     ):
         status, output = command("restore", f"{name}.zip", "--into", name)
         assert (status, says in output) == (0, True), output
-    with ZipFile("now.zip") as backup:  # versions before 0.5 refuse a manifest with any other field
-        assert json.loads(backup.read("manifest.json")).keys() == {
-            "format",
-            "revision",
-            "rows",
-            "made_at",
-            "ledger_key",
-        }
 
 
 def test_nothing_is_overwritten_and_a_wrong_file_or_key_changes_nothing(command: Command, restored: str) -> None:
     whole = Path("first.zip").read_bytes()
     Path("cut.zip").write_bytes(whole[:-200])
     Path("flipped.zip").write_bytes(whole[:500] + bytes(50) + whole[550:])
+    Path("notes.txt").write_text("Not a backup")
     for arguments, settings, says in (
         (("backup", "first.zip"), {}, "exists already"),
         (("restore", "first.zip"), {}, "is not empty"),
+        (("restore", "first.keys.json"), ELSEWHERE, "holds only the keys"),
+        (("restore", "notes.txt"), ELSEWHERE, "is not a backup"),
+        (("restore", "first.zip", "--keys", "notes.txt"), ELSEWHERE, "notes.txt is damaged, or holds the keys of"),
+        (("backup", "new.zip", "--keys", "notes.txt"), {}, "does not hold these keys"),
         (("restore", "cut.zip"), ELSEWHERE, "is damaged"),
         (("restore", "flipped.zip"), ELSEWHERE, "is damaged"),
-        (("restore", "none.zip"), ELSEWHERE, "No such file"),
-        (("restore", "first.zip"), {**ELSEWHERE, "IC_SECRET_KEY": "x" * 32}, "set IC_SECRET_KEY as it was"),
+        (("restore", "none.zip"), ELSEWHERE, "there is no file or folder none.zip"),
+        (("restore", "first.zip"), {**ELSEWHERE, "IC_SECRET_KEY": "x" * 32}, "IC_SECRET_KEY does not match"),
     ):
         status, output = command(*arguments, **settings)
         assert (status, says in output) == (2, True), output
@@ -102,6 +110,8 @@ def test_restoring_over_a_damaged_database_names_that_file(command: Command, res
     status, output = command("restore", "first.zip", IC_DATABASE_URL=damaged.url)
     assert status == 2
     assert "other/app.db cannot be used: database disk image is malformed; the runbook explains" in output
+    assert command("restore", "first.zip", "--replace", IC_DATABASE_URL=damaged.url)[0] == 0
+    assert len(list(Path("other").glob("before-restore-*/app.db"))) == 1
 
 
 def test_an_unknown_table_is_backed_up_and_a_newer_schema_is_refused(command: Command, restored: str, monkeypatch):

@@ -23,7 +23,7 @@ from incident_commander.web.views.setup.origins import list_value_origins
 
 from .test_broken_parts import get, until
 from .test_reloading import ALLOW, DENY, opened, save, text_of
-from .test_startup import folder, quick_looks, reported, server, start, write, write_routes  # noqa: F401
+from .test_startup import folder, leave_traces_of_a_start, quick_looks, reported, server, start, write, write_routes  # noqa: F401
 
 pytestmark = [pytest.mark.usefixtures("quick_looks"), pytest.mark.usefixtures("long_computation")]
 
@@ -117,7 +117,7 @@ async def test_the_issue_tracker_is_connected_broken_and_replaced_without_a_rest
 
 
 async def test_a_tracker_that_was_broken_at_the_start_is_repaired_and_the_environment_takes_precedence(monkeypatch):
-    write("data/installation-id", "earlier")
+    leave_traces_of_a_start()
     write(".env", JIRA.replace("OPS", "not a key"))
     monkeypatch.setenv("IC_JIRA_URL", "https://fixed.test")
     async with server() as serving:

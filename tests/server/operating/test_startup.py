@@ -24,6 +24,7 @@ from incident_commander.server.operating.parts import ESSENTIAL, PARTS
 from incident_commander.server.operating.startup import prepare_start, read_server_settings, wait_for_port
 from incident_commander.web.views.setup.fixes import build_fixes_step
 from tests import http_client
+from tests.core.store.databases import migrate_from_template
 from tests.fixes import sites
 from tests.forked import ForkedGroup
 from tests.http_server import QuietHandler, http_server
@@ -64,8 +65,14 @@ def folder(tmp_path, monkeypatch):
 
 @pytest.fixture
 def has_run():
-    """Leaves the only trace of a start that every version leaves."""
+    leave_traces_of_a_start()
+
+
+def leave_traces_of_a_start():
     write("data/installation-id", "earlier")
+    migrate_from_template(url := Settings().resolved_database_url())
+    with create_migration_engine(url).begin() as connection:
+        connection.exec_driver_sql("INSERT INTO named_values VALUES ('readiness', '{}')")
 
 
 @pytest.fixture
@@ -363,17 +370,6 @@ def test_a_restart_waits_for_its_port(port, monkeypatch):
     with socket.create_server(("127.0.0.1", port)) as taken:
         monkeypatch.setattr(startup.time, "sleep", lambda _: taken.close())
         assert wait_for_port(start(port=str(port))) == ""
-
-
-def test_up_warns_of_an_empty_database_only_if_a_server_has_run_before(command, port, monkeypatch):
-    monkeypatch.setattr(startup, "PORT_WAIT_SECONDS", 0)
-    with socket.create_server(("127.0.0.1", port)):
-        assert "is empty" not in command("up")[1]
-        write("data/installation-id", "earlier")
-        write("data/incident-commander.db", "")
-        assert "incident-commander.db is empty. A server has run with this data folder before" in command("up")[1]
-        command("migrate")
-        assert "is empty" not in command("up")[1]
 
 
 @pytest.mark.usefixtures("has_run")

@@ -6,15 +6,13 @@ from itertools import groupby, islice
 from operator import itemgetter
 from typing import IO, Any
 
-from sqlalchemy import Connection, MetaData, Select, Table, func, inspect, select, text
-from sqlalchemy.exc import DatabaseError
+from sqlalchemy import Connection, MetaData, Select, Table, func, select, text
 
 from incident_commander.core.base import Value
 
-from ..dialect import build_unusable_database_error, create_migration_engine, open_database_snapshot
+from ..dialect import open_database_snapshot
 from ..migrations import create_schema_in_transaction
 from ..tables import ValueRow
-from ..url import find_sqlite_file, make_folder
 from .derived import is_derived
 from .omitted import KEYS_FOR_ACTIONS_NAME
 from .rows import deserialise_row, serialise_row
@@ -42,34 +40,20 @@ def dump_database(url: str, out: IO[bytes]) -> Dumped:
     return Dumped(revision=revision, rows=rows)
 
 
-def load_database_dump(url: str, revision: str, lines: Iterable[bytes]) -> Dumped:
-    """Create the schema and load a dump in one transaction. Tables that belong to other programs are skipped."""
-    make_folder(url)
-    with create_migration_engine(url).begin() as connection:
-        create_schema_in_transaction(connection, revision)
-        tables = _tables(connection)
-        rows = dict.fromkeys(tables, 0)
-        for name, group in groupby(map(json.loads, lines), itemgetter("table")):
-            values = (deserialise_row(tables[each["table"]], each["row"]) for each in group)
-            while name in tables and (batch := list(islice(values, _ROWS_AT_ONCE))):
-                connection.execute(tables[name].insert(), batch)
-                rows[name] += len(batch)
-        if connection.dialect.name == "postgresql":
-            for table in tables.values():
-                _continue_numbering(connection, table)
+def load_database_dump(connection: Connection, revision: str, lines: Iterable[bytes]) -> Dumped:
+    """Create the schema and load a dump in the caller's transaction. Tables of other programs are skipped."""
+    create_schema_in_transaction(connection, revision)
+    tables = _tables(connection)
+    rows = dict.fromkeys(tables, 0)
+    for name, group in groupby(map(json.loads, lines), itemgetter("table")):
+        values = (deserialise_row(tables[line["table"]], line["row"]) for line in group)
+        while name in tables and (batch := list(islice(values, _ROWS_AT_ONCE))):
+            connection.execute(tables[name].insert(), batch)
+            rows[name] += len(batch)
+    if connection.dialect.name == "postgresql":
+        for table in tables.values():
+            _continue_numbering(connection, table)
     return Dumped(revision=revision, rows=rows)
-
-
-def is_unused(url: str) -> bool:
-    """Return whether a database has no tables of Incident Commander or its workflow engine. Raises DatabaseUnusable."""
-    if (file := find_sqlite_file(url)) and not file.exists():
-        return True
-    try:
-        with open_database_snapshot(url) as connection:
-            found = inspect(connection)
-            return not (any(map(found.has_table, ("ledger_events", "workflow_status"))) or found.has_schema("dbos"))
-    except DatabaseError as error:
-        raise build_unusable_database_error(url, error) from error
 
 
 def _select_rows(table: Table) -> Select[Any]:

@@ -4,7 +4,7 @@ import asyncio
 import logging
 import time
 
-from ..database import Database, DatabaseClosed
+from ..database import Database, DatabaseClosed, DatabaseLost
 from ..ledger import LedgerBroken
 from .disk_reserve import MIN_FREE_BYTES, measure_free_bytes, measure_reserve
 from .outage import summarise_database_error
@@ -53,6 +53,8 @@ class DatabaseReadiness:
             if file and measure_free_bytes(file) < MIN_FREE_BYTES and measure_reserve(file) < MIN_FREE_BYTES:
                 return "the disk of the database is full"
             await self._database.try_write()
+        except DatabaseLost as error:
+            return str(error)
         except DatabaseClosed:
             return "the database is not open; the server's log says why"
         except LedgerBroken:

@@ -39,6 +39,7 @@ from incident_commander.server.connections import (
     create_telemetry_sources,
     load_service_names,
 )
+from incident_commander.server.operating.backup.lost_database import require_database
 from incident_commander.server.operating.data_folder import prepare_data_folder
 from incident_commander.server.operating.logs import log_to_stderr
 from incident_commander.telemetry.recorded_changes import RecordedChanges
@@ -87,6 +88,7 @@ async def _open_subject(settings: Settings, exported: Sequence[Alert] | None) ->
     The backtest cannot run actions. The action configuration is used only to find out which targets have a resource.
     """
     url = settings.resolved_database_url()
+    await asyncio.to_thread(require_database, settings)
     if (file := find_sqlite_file(url)) is not None and not file.exists():  # needed to read the reported changes
         await asyncio.to_thread(upgrade_schema, url)
     async with open_database(settings) as database, contextlib.AsyncExitStack() as stack:

@@ -19,6 +19,7 @@ from incident_commander.core.health import HealthRow
 from incident_commander.core.release import RELEASE
 from incident_commander.core.settings import BadSettings, Settings
 from incident_commander.core.store import (
+    DatabaseLost,
     DatabaseUnusable,
     LedgerKeyUnusable,
     UnsupportedDatabase,
@@ -33,6 +34,8 @@ from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.core.utilities.network import describe_network
 from incident_commander.fixes.consensus.keys import FileKeys
 from incident_commander.fixes.consensus.known_keys import UnusableKey, read_public_keys
+from incident_commander.server.operating.backup.health import check_backups
+from incident_commander.server.operating.backup.lost_database import require_database
 from incident_commander.server.operating.preflight import describe_doubtful_settings, describe_ignored_settings
 from incident_commander.server.process import find_port_problem
 
@@ -54,7 +57,7 @@ def check_machine(settings: Settings) -> tuple[HealthRow, ...]:
         _data(settings.data_dir),
         _database(settings),
         *_workflow_database(settings),
-        *_ledger_key(settings),
+        *_check_key_and_backups(settings),
         _voters(settings),
         _operator_token(settings),
     )
@@ -107,7 +110,11 @@ def _data(directory: Path) -> HealthRow:
 
 def _database(settings: Settings) -> HealthRow:
     try:
+        require_database(settings)
         check_data_version(settings.resolved_database_url())
+    except DatabaseLost as error:
+        detail = f"{error}. A server that starts on SQLite restores the newest daily copy, if there is one"
+        return HealthRow(name="database", state="down", detail=detail)
     except (UnsupportedDatabase, DatabaseUnusable) as error:
         return HealthRow(name="database", state="down", detail=str(error))
     shown = describe_database_url(settings.resolved_database_url())
@@ -131,22 +138,23 @@ def _workflow_database(settings: Settings) -> tuple[HealthRow, ...]:
     return (HealthRow(name="workflow engine", state="down", detail=detail),)
 
 
-def _ledger_key(settings: Settings) -> tuple[HealthRow, ...]:
-    """Return a row if this installation's ledger key does not match the ledger in the database."""
+def _check_key_and_backups(settings: Settings) -> tuple[HealthRow, ...]:
+    """Return a row if the ledger key does not match the ledger in the database, or else the rows about backups."""
 
-    async def check() -> None:
+    async def check() -> tuple[HealthRow, ...]:
         # Opening an empty ledger would create its key file.
-        if has_events(settings.resolved_database_url()):
-            async with open_database(settings) as database:
-                await database.require_own_key()
+        if not has_events(settings.resolved_database_url()):
+            return ()
+        async with open_database(settings) as database:
+            await database.require_own_key()
+            return await check_backups(settings, database)
 
     try:
-        asyncio.run(check())
+        return asyncio.run(check())
     except LedgerKeyUnusable as error:
         return (HealthRow(name="ledger key", state="down", detail=str(error)),)
     except BadSettings, SQLAlchemyError, DatabaseUnusable, UnsupportedDatabase:
         return ()  # other rows report these, and the first start creates the schema
-    return ()
 
 
 def _voters(settings: Settings) -> HealthRow:

@@ -21,6 +21,7 @@ from incident_commander.core.store import DatabaseUnusable, LedgerKeyUnusable, S
 from incident_commander.core.store.migrations import has_schema
 from incident_commander.core.terminal.exits import exit_with_message
 from incident_commander.core.utilities.http import HttpFailed, create_http_client, guard_http_call
+from incident_commander.server.operating.backup.lost_database import require_database
 from incident_commander.server.operating.data_folder import prepare_data_folder
 from incident_commander.telemetry.json_api import validate_secret_setting, validate_url_setting
 
@@ -115,6 +116,7 @@ def _use_installation[T](work: Callable[[ConfigurationFile], Awaitable[T]], *, c
     """Call `work` with the installation. If there is none and none is to be created, an empty one stands in."""
     settings = read_installed_settings()
     try:
+        require_database(settings)
         if has_installation(settings):
             return asyncio.run(_open(settings, settings, work))
         if not creates:

@@ -7,6 +7,7 @@ import reflex as rx
 
 from incident_commander.core.access import validate_reason
 from incident_commander.core.base import Digest, IncidentId
+from incident_commander.core.configuration.keys_copy import confirm_keys_copy
 from incident_commander.core.configuration.permission import require_fresh_sign_in
 from incident_commander.core.fixes.ballot import VOTERS
 from incident_commander.core.fixes.operator import WORLDS, TrustChange
@@ -26,6 +27,7 @@ from ..operator import CALLER, TOAST, Form, OperatorState, handle_form, run_cont
 APPROVALS, KILL_SWITCH = f"{TOAST}approvals", f"{TOAST}kill-switch"
 RESTORE_TRUST = f"{TOAST}restore trust"
 REPORT_COPY = f"{TOAST}report copy"
+CONFIRM_KEYS = f"{TOAST}confirm keys"
 ARGUMENT = "argument:"
 """The prefix of form fields that change an argument of the action."""
 CLASSES: tuple[ActionName, ...] = get_args(ActionName)
@@ -128,6 +130,16 @@ class ControlState(OperatorState):
             return "All demo runs are ended. Their incidents stay in the list."
 
         await run_control(self, "practice", work)
+
+    @rx.event(background=True)
+    async def confirm_keys(self) -> None:
+        """Record that the caller keeps a copy of the installation's keys."""
+
+        async def work(operations: Operations, by: str) -> str:
+            await confirm_keys_copy(operations.database, by)
+            return "Recorded that a copy of the keys is kept."
+
+        await run_control(self, CONFIRM_KEYS, work)
 
 
 async def _set_trust(
