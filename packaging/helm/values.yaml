@@ -7,14 +7,14 @@ image:
 
 replicas: 2
 
-# The URL of the pages. The Ingress gets its host and path.
+# The URL of the pages. An Ingress needs an https:// URL, and gets its host and path.
 publicUrl: ""
 
-# The addresses or networks of the ingress controller's pods.
+# The addresses or networks of the ingress controller's pods, or of the load balancer. An Ingress needs them.
 trustedProxies: []
 
-# A Secret with IC_DATABASE_URL, IC_OPERATOR_TOKEN, IC_SECRET_KEY, IC_ALERT_SECRETS and any other secret settings.
-# Without IC_ANONYMOUS=none, here or in settings, anybody who reaches the Service or the Ingress can read incidents.
+# A Secret with IC_DATABASE_URL, IC_OPERATOR_TOKEN, IC_SECRET_KEY and any other secret settings.
+# The database must be PostgreSQL.
 existingSecret: incident-commander
 
 # Other settings of docs/reference/settings.md.
@@ -31,7 +31,10 @@ extraVolumeMounts: []
 ingress:
   enabled: false
   className: ""
+  # The Secret with the TLS certificate for the host of publicUrl.
   tlsSecret: ""
+  # Set this instead of tlsSecret if the controller has the certificate itself, as an AWS load balancer does.
+  controllerHasCertificate: false
   annotations: {}
 
 serviceAccount:

@@ -103,7 +103,7 @@ def test_the_image_pages_on_a_read_only_file_system_and_keeps_its_data(podman, s
         podman.build("--wheel", *release.glob("*.whl"), "--requirements", release / "requirements.txt")
     else:
         podman.build()
-    settings = (f"--env=IC_OPERATOR_TOKEN={TOKEN}", "--env=IC_ANONYMOUS=none", f"--env=IC_NOTIFY_URLS={NOTIFY_URLS}")
+    settings = (f"--env=IC_OPERATOR_TOKEN={TOKEN}", f"--env=IC_NOTIFY_URLS={NOTIFY_URLS}")
     start = ("run", "--detach", "--replace", "--name=commander", f"--volume={source}:/data", *RESTRICTIONS, *settings)
     python = podman.command("exec", "--interactive", "commander", "python")
 

@@ -41,9 +41,27 @@ spec:
         fsGroup: 10001
         seccompProfile:
           type: RuntimeDefault
+      # With SQLite, each replica would have its own database, and would lose it with the pod.
+      initContainers:
+        - name: require-postgresql
+          {{- include "commander.container" . | nindent 10 }}
+          command:
+            - sh
+            - -c
+            - |
+              case "$IC_DATABASE_URL" in postgres*) exit 0 ;; esac
+              echo "The chart needs PostgreSQL. Set IC_DATABASE_URL in the Secret to a postgresql:// URL." >&2
+              exit 2
+          terminationMessagePolicy: FallbackToLogsOnError
+          env:
+            - name: IC_DATABASE_URL
+              valueFrom:
+                secretKeyRef:
+                  name: {{ .Values.existingSecret }}
+                  key: IC_DATABASE_URL
       containers:
         - name: app
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          {{- include "commander.container" . | nindent 10 }}
           ports:
             - name: http
               containerPort: 8000
@@ -59,7 +77,10 @@ spec:
                   name: {{ $.Values.existingSecret }}
                   key: {{ . }}
             {{- end }}
-            {{- $own := dict "IC_DATA_DIR" "/data/scratch" "IC_PUBLIC_URL" .Values.publicUrl "IC_TRUSTED_PROXIES" .Values.trustedProxies }}
+            {{- $own := dict "IC_DATA_DIR" "/data/scratch" "IC_PUBLIC_URL" .Values.publicUrl }}
+            {{- with .Values.trustedProxies }}
+            {{- $_ := set $own "IC_TRUSTED_PROXIES" (kindIs "string" . | ternary (list .) .) }}
+            {{- end }}
             {{- range $name, $value := mergeOverwrite $own .Values.settings }}
             - name: {{ $name }}
               value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
@@ -80,12 +101,6 @@ spec:
             preStop:
               exec:
                 command: [sleep, "5"]
-          resources: {{ toJson .Values.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}

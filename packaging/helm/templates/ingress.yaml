@@ -1,5 +1,14 @@
 {{- if .Values.ingress.enabled }}
-{{- $url := required "the Ingress needs publicUrl" .Values.publicUrl | urlParse }}
+{{- if not (hasPrefix "https://" (.Values.publicUrl | default "")) }}
+{{- fail "The Ingress needs a publicUrl that starts with https://." }}
+{{- end }}
+{{- if not (or .Values.ingress.tlsSecret .Values.ingress.controllerHasCertificate) }}
+{{- fail "The Ingress needs TLS. Set ingress.tlsSecret, or set ingress.controllerHasCertificate=true if the ingress controller has the certificate itself." }}
+{{- end }}
+{{- if not (or .Values.trustedProxies (get (.Values.settings | default dict) "IC_TRUSTED_PROXIES")) }}
+{{- fail "The Ingress needs trustedProxies, or all clients would share one sign-in limit. Set it to the network of the ingress controller's pods, or of the load balancer." }}
+{{- end }}
+{{- $url := urlParse .Values.publicUrl }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

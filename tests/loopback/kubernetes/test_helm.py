@@ -29,6 +29,7 @@ pytestmark = [pytest.mark.loopback, pytest.mark.full]
 HELM = REPOSITORY / ".data/servers/helm/bin/helm"
 CHART = "packaging/helm"
 RECIPE = (REPOSITORY / "docs/running/install.md").read_text().replace("REGISTRY", "registry.example")
+RECIPE = RECIPE.replace("\\\n", "")
 KINDS = "deployments,services,serviceaccounts,configmaps,ingresses,poddisruptionbudgets"
 VALUES = {
     "image": {"tag": "0.2.0", "pullSecrets": [{"name": "registry"}]},
@@ -110,7 +111,7 @@ def test_the_chart_is_installed_upgraded_and_uninstalled(release):
 
     release.helm("upgrade", *shlex.split(re.search("helm install (.*)", RECIPE)[1]))
     release.rolled_out(f"registry.example/incident-commander:{RELEASE.version}", 2)
-    assert release.team.get("ingresses", "ic")["spec"]["rules"][0]["host"] == "ic.example.com"
+    assert release.team.get("ingresses", "ic")["spec"]["tls"] == [{"hosts": ["ic.example.com"], "secretName": "ic-tls"}]
 
     release.helm("upgrade", "ic", CHART, values=VALUES)
     pod = release.rolled_out("incident-commander:0.2.0", 3)
@@ -169,7 +170,7 @@ def test_a_pod_as_it_is_rendered_starts_the_product_and_passes_its_probes(releas
         http.headers.update({"Host": "tools.example.com", "X-Forwarded-Proto": "https"})
         assert http.get("/ic/ops").headers["content-type"].startswith("text/html")
         assert http.get("/ic/api/incidents").status_code == 401
-        alert, secret = {"name": "Down", "service": "till"}, json.loads(variables["IC_ALERT_SECRETS"])["default"]
+        alert, secret = {"name": "Down", "service": "till"}, variables["IC_OPERATOR_TOKEN"]
         for given, status in (("wrong", 401), (secret, 200)):
             answer = http.post("/ic/api/alerts/generic", json=alert, headers={"Authorization": f"Bearer {given}"})
             assert answer.status_code == status, answer.text

@@ -193,6 +193,11 @@ def test_the_load_balancer_has_tls_sticky_sessions_and_time_for_websockets(find)
     assert 300 == int(pairs(balancer["LoadBalancerAttributes"])["idle_timeout.timeout_seconds"]) < KEEP_ALIVE_SECONDS
 
 
+def test_the_load_balancer_logs_no_urls_because_they_can_contain_secrets(find):
+    (balancer,) = find("ElasticLoadBalancingV2::LoadBalancer")
+    assert pairs(balancer["LoadBalancerAttributes"])["access_logs.s3.enabled"] == "false"
+
+
 def test_aurora_is_encrypted_and_has_a_standby_and_nobody_pays_for_redis(find):
     (database,) = find("RDS::DBCluster")
     assert (

@@ -40,7 +40,7 @@ def main(blueprint: Blueprint, folder: str) -> None:
     stored = define_data_resources(lasting, stage, net)
     queues = define_intake_queue(lasting, stage)
     logs = define_access_logs(replaceable)
-    served = define_backend(replaceable, blueprint, net, stored, logs)
+    served = define_backend(replaceable, blueprint, net, stored)
     define_page_hosting(replaceable, stage, logs)
     define_monitoring(replaceable, stage, {"database": stored.database_metrics, **queues, **served})
     if stage.budget_usd:

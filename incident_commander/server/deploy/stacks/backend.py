@@ -10,7 +10,6 @@ from aws_cdk import aws_elasticloadbalancingv2 as elb
 from aws_cdk import aws_iam as iam
 from aws_cdk import aws_route53 as route53
 from aws_cdk import aws_route53_targets as aliases
-from aws_cdk import aws_s3 as s3
 from aws_cdk import aws_secretsmanager as secretsmanager
 
 from incident_commander.core.aws.permission import IamStatement
@@ -29,9 +28,7 @@ _PORT = 8000
 _VOLUME = "/data"
 
 
-def define_backend(
-    stack: cdk.Stack, blueprint: Blueprint, net: StackNetwork, stored: Data, logs: s3.Bucket
-) -> dict[str, MetricOrigin]:
+def define_backend(stack: cdk.Stack, blueprint: Blueprint, net: StackNetwork, stored: Data) -> dict[str, MetricOrigin]:
     """Define the Fargate service and its load balancer, and return the CloudWatch sources of their metrics."""
     stage = blueprint.stage
     cluster = ecs.Cluster(stack, "Cluster", vpc=net.vpc, container_insights_v2=ecs.ContainerInsights.ENABLED)
@@ -51,7 +48,7 @@ def define_backend(
     scaling.scale_on_cpu_utilization("Cpu", target_utilization_percent=60, scale_in_cooldown=cdk.Duration.minutes(15))
     return {
         "service": MetricOrigin("AWS/ECS", {"ClusterName": cluster.cluster_name, "ServiceName": service.service_name}),
-        "targets": _balancer(stack, stage, net, service, logs),
+        "targets": _balancer(stack, stage, net, service),
     }
 
 
@@ -113,9 +110,7 @@ def _task(stack: cdk.Stack, blueprint: Blueprint, net: StackNetwork, stored: Dat
     return task
 
 
-def _balancer(
-    stack: cdk.Stack, stage: DeploymentStage, net: StackNetwork, service: ecs.FargateService, logs: s3.Bucket
-) -> MetricOrigin:
+def _balancer(stack: cdk.Stack, stage: DeploymentStage, net: StackNetwork, service: ecs.FargateService) -> MetricOrigin:
     balancer = elb.ApplicationLoadBalancer(
         stack,
         "Balancer",
@@ -126,7 +121,11 @@ def _balancer(
         idle_timeout=cdk.Duration.minutes(5),
         drop_invalid_header_fields=True,
     )
-    balancer.log_access_logs(logs, "balancer")
+    # CloudFormation leaves an attribute as it is unless the template gives a value.
+    balancer.set_attribute("access_logs.s3.enabled", "false")
+    acknowledge_nag_finding(
+        balancer, "ELB2", "Access logs store whole URLs, which include alert secrets and links that acknowledge pages."
+    )
     balancer.add_redirect()
     by_dns = acm.CertificateValidation.from_dns(
         route53.HostedZone.from_hosted_zone_id(stack, "Zone", stage.hosted_zone_id)

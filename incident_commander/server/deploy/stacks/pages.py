@@ -15,7 +15,7 @@ from .common import acknowledge_nag_finding, publish_domain
 
 
 def define_access_logs(stack: cdk.Stack) -> s3.Bucket:
-    """Define the bucket for the access logs of the load balancer, CloudFront and the pages' bucket."""
+    """Define the bucket for the access logs of CloudFront and the pages' bucket."""
     return _bucket(
         stack,
         "AccessLogs",
