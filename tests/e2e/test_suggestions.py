@@ -179,3 +179,21 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     assert [each["actor"] for each in events if each["kind"] == "order.given"] == ["Ada Lovelace"]
     assert not [each for each in events if each["kind"] == "approval.answered"]
     assert viewer.errors == []
+
+
+def test_a_low_incident_offers_the_models_investigation(installation, browser, request):
+    server, model, _ = installation
+    viewer = Viewer(browser, server.url)
+    request.addfinalizer(viewer.close)
+    alert = webhook({"alertname": "HighErrorRate", "service": "orders", "severity": "info"})
+    incident = server.post("/api/alerts/alertmanager", alert).json()["outcomes"][0]["incident_id"]
+    page = viewer.open("/ops")
+    sign_in(page)
+    page.goto(f"{server.url}/ops/incidents/{incident}?tab=now")
+    offer = page.locator("#model-offer")
+    expect(offer).to_contain_text("only on request")
+    assert model.turns == 0
+
+    offer.get_by_role("button", name="Investigate with the model").click()
+    expect(offer).to_be_hidden()
+    wait_until(lambda: model.turns, 120, "a question to the model")
