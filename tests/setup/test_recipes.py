@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.core.settings import Settings
+from incident_commander.core.access.alert_secret import AlertSecret
 
 from ..core.access.team import team_in
 from ..running import REPOSITORY
@@ -31,19 +31,21 @@ def test_no_recipe_opens_alert_intake():
 
 
 @pytest.fixture(params=["reflex.run", "compose up"])
-def secret(processes, request, tmp_path, monkeypatch):
-    """Writes .env as a recipe says; the secret for alerts that is in it."""
+def recipe_settings(processes, request, tmp_path, monkeypatch):
+    """Writes .env as a recipe says."""
     monkeypatch.chdir(tmp_path)
     recipe = block_with(request.param)
     if request.param == "compose up":
         subprocess.run(["sh", "-ec", "\n".join(recipe.splitlines()[1:-1])], check=True)
     else:
         Path(".env").write_text(recipe.replace("...", "0123456789abcdef" * 3))
-    return Settings().alert_secrets["default"].get_secret_value()
 
 
-async def test_with_the_settings_of_a_recipe_only_a_sender_with_the_secret_opens_an_incident(tmp_path, secret):
+async def test_with_the_settings_of_a_recipe_alerts_need_the_secret(tmp_path, recipe_settings):
     async with team_in(tmp_path, database_url="", alert_access=None) as team:
+        saved = AlertSecret(team.commander.database)
+        await saved.create("Ada")
+        secret = saved.value
         for headers, status in (({}, 401), ({"Authorization": f"Bearer {secret}"}, 200)):
             assert (await team.visitor(**headers).post("/api/alerts/generic", json=ALERT)).status_code == status
 

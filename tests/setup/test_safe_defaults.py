@@ -50,7 +50,8 @@ async def test_an_installation_that_follows_the_manual_is_safe(read_deployment, 
     settings = Settings()
     assert {name: getattr(settings, name) for name in ACCESS_SETTINGS if settings.is_given(name)} == own_access
     token, url = deployment.variables["IC_OPERATOR_TOKEN"], settings.resolved_public_url()
-    async with team_in(tmp_path / "data", operator_token=token) as team:
+    access = {"anonymous": settings.anonymous, "alert_access": settings.alert_access}  # `team_in` would open them.
+    async with team_in(tmp_path / "data", operator_token=token, **access) as team:
         admin = team.visitor(url=url, **{"Authorization": f"Bearer {token}", NAME_HEADER: "Ada"})
         secret = next((secret.get_secret_value() for secret in settings.alert_secrets.values()), token)
         sender = team.visitor(url=url, Authorization=f"Bearer {secret}")
