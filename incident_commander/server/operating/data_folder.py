@@ -14,7 +14,7 @@ ASIDE_PREFIX = "before-restore-"
 """Begins the name of a folder with the files that were in the way of a restore."""
 
 _OWN = ("incident-commander.db*", "workflows.db*", "worker-*.lock", "installation-id", "keys", "keys/*.pub", "on-call",
-        "on-call/*", "archive", "home", "backtests", COPIES_FOLDER, f"{ASIDE_PREFIX}*",
+        "on-call/*", "archive", "home", "backtests", "port", COPIES_FOLDER, f"{ASIDE_PREFIX}*",
         f"{FOLDER_PREFIX}*")  # fmt: skip
 """The files that earlier versions may have left readable by other users.
 

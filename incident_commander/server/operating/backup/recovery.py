@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 from pathlib import Path
 
@@ -50,7 +51,8 @@ def recover_lost_database(settings: Settings) -> None:
         return  # The start reports this, and the worker checks again before it opens the database.
     if is_lost:
         try:
-            _recover(settings)
+            with ThreadPoolExecutor(1) as thread:  # The server has its event loop already, which must stay in place.
+                thread.submit(_recover, settings).result()
         except (*_FAILURES, BadSettings, LedgerKeyUnusable) as error:
             _log.error("error=<%s> | the lost database was not replaced", error)
     if (settings.data_dir / LOCK_FILE).exists():
