@@ -55,7 +55,7 @@ def handlers():
     found = {format_handler_name(event): (event, {"turn": "on"}) for event in registered if "tests___" not in event}
     command, _ = found.pop("PeopleState.command")
     change, _ = found.pop("SetupState.change_senders")
-    for do in ("require", "allow", "revoke", "forget"):
+    for do in ("require", "known", "anybody", "mark", "revoke", "forget"):
         found[f"SetupState.change_senders {do}"] = (change, {"do": do})
     return found | {f"PeopleState.command {do}": (command, {"do": do}) for do in COMMANDS}
 
