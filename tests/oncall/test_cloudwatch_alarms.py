@@ -10,9 +10,11 @@ from incident_commander.alerts import parse_eventbridge, parse_sns
 from incident_commander.alerts.alarms.watch import HeldAlarmWatch
 from incident_commander.core.alarm import AlarmReading
 from incident_commander.core.ports import SourceUnavailable
+from incident_commander.core.story import build_story
 from incident_commander.core.telemetry import Gap
 from incident_commander.oncall.silences import end_silence, list_silences
 from incident_commander.web.views.pages.incident.data import IncidentData
+from incident_commander.web.views.pages.incident.overview import build_incident_overview
 
 from ..alerts.alarms import event, message
 from ..alerts.sources.test_cloudwatch import notification
@@ -113,7 +115,9 @@ async def test_a_held_alarm_pages_at_the_stated_time_even_after_a_restart(shop, 
     assert (silence.by, silence.ends_at) == ("CloudWatch", shop.now + timedelta(seconds=seconds))
     assert ("maintenance" if by else "nightly") in silence.reason
     data = await IncidentData.of_stored(shop.outcomes[0].incident_id, shop.database, Worlds())
-    assert [hold.id for hold in data.holds] == [silence.id]
+    warning = build_incident_overview(data, build_story(data.record)).warning
+    assert warning.startswith("CloudWatch is holding back an alarm, so it is silenced until ")
+    assert warning.endswith(silence.reason)
     assert await shop.wait(seconds - 1) == []
     shop.start()
     assert await shop.wait(2) == PAGED

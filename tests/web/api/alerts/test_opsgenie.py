@@ -216,7 +216,7 @@ async def test_mistakes_and_routes_that_are_not_served_are_answered_in_opsgenies
     from_a_page = await sender.client.get("/v2/heartbeats/a/ping", headers={"Sec-Fetch-Site": "cross-site"})
     assert_opsgenie_error(from_a_page, 403, "Sec-Fetch-Site")
     monkeypatch.setattr(intake, "MAX_WAITING", 0)
-    overloaded = await sender.client.post("/v2/alerts", json={"message": "Slow"})
+    overloaded = await sender.client.post("/v2/alerts", json={"message": "Slow", "priority": "P3"})
     assert_opsgenie_error(overloaded, 503, "request")
     assert overloaded.headers["Retry-After"]
 
