@@ -17,7 +17,7 @@ from ..store.repositories.accounts import Account, Credential
 from ..store.repositories.personal_channels import expire_devices, put_encrypted_channels
 from ..texts.wording import join_with_and
 from .authenticator import MAX_NAME_LENGTH, Operator, Unauthenticated
-from .holders import holders, list_account_roles, list_approvers, list_confirmed_roles
+from .holders import list_account_roles, list_approvers, list_confirmed_roles, list_holders
 from .passwords import hash_password
 from .refresh_tokens import RefreshToken, store_refresh_token
 from .rights import RIGHTS, Forbidden, Rights, Teams, parse_roles
@@ -247,7 +247,7 @@ class Accounts:
                 )
 
     def _list_admins(self, accounts: Iterable[Account]) -> list[str]:
-        return holders(accounts, "administer", (), self.teams, self.group_roles)
+        return list_holders(accounts, "administer", (), self.teams, self.group_roles)
 
     def _list_working_admins(self, accounts: Iterable[Account]) -> list[str]:
         return [

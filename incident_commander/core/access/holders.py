@@ -12,7 +12,7 @@ MAX_CONFIRMATION_AGE = timedelta(days=1)
 """How long the roles of groups count after the identity provider or the proxy last confirmed the person."""
 
 
-def holders(
+def list_holders(
     accounts: Iterable[Account], right: Right, services: Sequence[str], teams: Teams, group_roles: GroupRoles
 ) -> list[str]:
     """Return the names of the accounts that hold a right for at least one of the services.
@@ -40,9 +40,9 @@ def list_approvers(
     If the fix `is_written` by a model, an account must also be allowed to read all services.
     """
     can_sign_in = (each for each in accounts if each.password_hash or each.subject)
-    entitled = holders(can_sign_in, "approve", [service], teams, group_roles)
+    entitled = list_holders(can_sign_in, "approve", [service], teams, group_roles)
     if is_written:
-        readers = holders(accounts, "read", [], teams, group_roles)
+        readers = list_holders(accounts, "read", [], teams, group_roles)
         entitled = [name for name in entitled if name in readers]
     if not named_by_policy:
         return entitled

@@ -1,6 +1,6 @@
 """Who holds a right, and who can approve an action."""
 
-from incident_commander.core.access.holders import holders, list_approvers
+from incident_commander.core.access.holders import list_approvers, list_holders
 from incident_commander.core.store.repositories.accounts import Account
 
 TEAMS = {"payments": ["Checkout", "billing"]}
@@ -15,9 +15,9 @@ ACCOUNTS = [
 
 
 def test_a_right_is_held_through_a_role_a_team_or_a_group_but_not_after_revocation():
-    assert holders(ACCOUNTS, "approve", ["checkout"], TEAMS, GROUP_ROLES) == ["Ben", "Cy", "Dora"]
-    assert holders(ACCOUNTS, "approve", ["search"], TEAMS, GROUP_ROLES) == ["Cy", "Dora"]
-    assert holders(ACCOUNTS, "administer", [], TEAMS, GROUP_ROLES) == ["Dora"]
+    assert list_holders(ACCOUNTS, "approve", ["checkout"], TEAMS, GROUP_ROLES) == ["Ben", "Cy", "Dora"]
+    assert list_holders(ACCOUNTS, "approve", ["search"], TEAMS, GROUP_ROLES) == ["Cy", "Dora"]
+    assert list_holders(ACCOUNTS, "administer", [], TEAMS, GROUP_ROLES) == ["Dora"]
 
 
 def test_somebody_who_has_not_accepted_their_invitation_cannot_approve_yet():
