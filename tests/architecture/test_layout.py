@@ -31,4 +31,5 @@ def test_there_are_few_top_level_packages():
 
 def test_no_folder_has_too_many_modules():
     modules = Counter(file.parent for file in SOURCE.rglob("*.py") if file.name != "__init__.py")
+    del modules[SOURCE / "core/store/migrations/versions"]  # Alembic reads one folder, which can only grow.
     assert {folder: count for folder, count in modules.items() if count > MAX_MODULES_IN_FOLDER} == {}

@@ -58,7 +58,7 @@ def is_investigated_on_request(incident: Incident) -> bool:
     return incident.severity == "low" and incident.traits.followed_up
 
 
-def awaits_request(record: IncidentRecord) -> bool:
+def is_awaiting_request(record: IncidentRecord) -> bool:
     """Return whether an incident is investigated only on request, and nobody has asked since it last opened."""
     opened = _sequence(record.reopened)
     is_requested = any(request > opened for request in _requests_by_people(record))
@@ -132,7 +132,7 @@ def _is_requested(record: IncidentRecord, last_start: int) -> bool:
 
 def _has_unfinished_request(record: IncidentRecord, last_start: int) -> bool:
     """Return whether the investigation that a person asked for was interrupted, or was followed by a failed fix."""
-    if awaits_request(record) or last_start <= _sequence(record.reopened):
+    if is_awaiting_request(record) or last_start <= _sequence(record.reopened):
         return False
     was_interrupted = _sequence(record.latest("model.finished")) < last_start
     return (was_interrupted or any(_failed_fixes(record, last_start))) and _automatic_since(record, 0) < MAX_AUTOMATIC

@@ -32,7 +32,7 @@ from ..fixing.setbacks import report_fix_setback
 from ..fixing.trust import TrustStore
 from ..learning.service import Learning
 from ..model.advisor import AiAdvisor, add_model_draft
-from ..model.follow_up import awaits_request
+from ..model.follow_up import is_awaiting_request
 from ..model.models_in_use import ModelsInUse
 from ..people.hints import apply_hints
 from ..readings import Read, SharedReading, skip_remote_reading
@@ -183,7 +183,7 @@ class BaseStages:
         is_ordered = context.record.waiting_order(context.began_at) is not None
         if self.advisor is None or not self.advisor.hears(context.incident) or is_ordered:
             return NO_AI_ANSWERS
-        if awaits_request(context.record):
+        if is_awaiting_request(context.record):
             return NO_AI_ANSWERS
         name = context.stage
         if context.has_noted("counsel.given", name):

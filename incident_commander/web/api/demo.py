@@ -47,6 +47,11 @@ class DemoRequest(BaseModel):
     faults: dict[Voter, VoterFault] = {}
     watch: bool = False
 
+    @property
+    def involves_team(self) -> bool:
+        """Whether the run needs a person's approval, or alerts from the team's own monitoring."""
+        return self.approver == "person" or self.external_alerting
+
 
 class DemoUrls(BaseModel):
     """The URLs at which a demo run can be followed. The incident's URLs are null until the first alert fires."""
@@ -94,9 +99,8 @@ def build_demo_router(services: ApiServices, permission: Permission) -> APIRoute
                 422, "scenario", wanted.scenario, "there is no such scenario", f"choose one of {', '.join(names)}"
             )
         by_visitor, demos = not request.user.is_signed_in, services.operations.demos
-        involves_team = wanted.approver == "person" or wanted.external_alerting
         try:
-            async with permission.place_for_a_run(request.user, involves_team=involves_team):
+            async with permission.place_for_a_run(request.user, involves_team=wanted.involves_team):
                 is_demo = not wanted.model_fields_set or (wanted.watch and wanted.model_fields_set == {"watch"})
                 shown = await demos.start(until_read=not wanted.watch, by_visitor=by_visitor) if is_demo else None
                 run = shown or await services.operations.start_scenario(

@@ -57,7 +57,7 @@ class AccountsPart(OverridablePart):
     async def is_unchanged(self, unit: Unit, before: TableInEffect) -> bool:
         """Compare only what the file can hold, so that a sign-in does not make a change outdated."""
         current = await self.read(unit)
-        return current.content == before.content and current.stored.keys() == before.stored.keys()
+        return current.content == before.content and set(current.stored) == set(before.stored)
 
     def prune(self, before: TableInEffect, written: Content) -> Content:
         """Keep each revocation, unless the file says `revoked = false`."""

@@ -179,8 +179,7 @@ def build_incidents_router(services: ApiServices) -> APIRouter:
     ) -> IncidentPage:
         within = request.user.rights.within("read")
         run = RunId(practice_run) if practice_run else None
-        listed = None if run and within == () else within  # A visitor was admitted for this demo run alone.
-        search = "" if within == () else q  # A search would match people's notes too.
+        listed, search = _limit_listing(within, run, q)
         async with services.database.read() as unit:
             page = await unit.incidents.page(
                 limit=limit,
@@ -280,6 +279,15 @@ def build_incidents_router(services: ApiServices) -> APIRouter:
         return held[-1]
 
     return router
+
+
+def _limit_listing(
+    within: tuple[str, ...] | None, run: RunId | None, search: str
+) -> tuple[tuple[str, ...] | None, str]:
+    """Return the services and the search text that apply to a caller's list of incidents."""
+    if run and within == ():
+        return None, ""  # A visitor was admitted for this demo run alone, and a search would match people's notes.
+    return within, search
 
 
 async def _read_certificates(unit: Unit, incident: Incident) -> tuple[CertificateFile, ...]:

@@ -9,7 +9,7 @@ from incident_commander.core.llm.usage import Usage
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.texts import wording as text
 from incident_commander.core.texts.fault_texts import format_fault_phrase
-from incident_commander.incidents.model.follow_up import awaits_request
+from incident_commander.incidents.model.follow_up import is_awaiting_request
 
 from ..local_times import Verbatim
 from ..usage_text import describe_call_cost, describe_token_usage
@@ -92,7 +92,7 @@ def explain_missing_model_trace(record: IncidentRecord) -> str:
     is_confirmed = record.diagnosis is not None and record.diagnosis.verdict == "confirmed"
     if is_confirmed and not record.incident.traits.followed_up:
         return "The built-in checks confirmed the cause. A model checks a confirmed cause only in a real incident."
-    if awaits_request(record):
+    if is_awaiting_request(record):
         return ONLY_ON_REQUEST
     return "No model has investigated this incident."
 

@@ -14,7 +14,7 @@ from incident_commander.core.texts.missing_data import describe_missing_data
 from incident_commander.core.texts.model_texts import list_opinion_notes
 from incident_commander.core.texts.reader_zone import convert_to_reader_zone, format_zone_name
 from incident_commander.core.times import compute_incident_times
-from incident_commander.incidents.model.follow_up import awaits_request
+from incident_commander.incidents.model.follow_up import is_awaiting_request
 from incident_commander.oncall.incident_text import describe_assignment
 from incident_commander.web.views.incident.alerts import (
     LinkRow,
@@ -114,7 +114,7 @@ def describe_symptom(data: IncidentData) -> str:
 
 
 def _can_request_model(data: IncidentData) -> bool:
-    return data.has_model and data.record.incident.ended_at is None and awaits_request(data.record)
+    return data.has_model and data.record.incident.ended_at is None and is_awaiting_request(data.record)
 
 
 def _quote_alert(data: IncidentData) -> str:
