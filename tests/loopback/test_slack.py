@@ -7,6 +7,7 @@ import pytest
 
 from .. import http_client
 from ..running import wait_until
+from ..web.api.acting import ACTING, TOKEN
 from .installation import installation
 from .slack import BOT_TOKEN, CHANNEL, SIGNING_SECRET, LoopbackSlack, mention, signed_event, slack, ts_of
 
@@ -28,6 +29,8 @@ def door(theirs: LoopbackSlack, tmp_path_factory: pytest.TempPathFactory) -> Ite
         "IC_SLACK_CHANNEL": CHANNEL,
         "IC_SLACK_API_URL": f"{theirs.url}/api",
         "IC_SLACK_SIGNING_SECRET": SIGNING_SECRET.get_secret_value(),
+        "IC_SLACK_APPROVERS": '["U012ABCDE", "U9"]',
+        "IC_OPERATOR_TOKEN": TOKEN,
         "IC_PUBLIC_URL": "https://commander.example",
     }
     folder: Path = tmp_path_factory.mktemp("slack")
@@ -55,7 +58,8 @@ def test_an_incident_goes_on_by_the_button_that_is_pressed_in_slack(
     door: str, theirs: LoopbackSlack, pressed: str, answer: str
 ) -> None:
     posted = len(theirs.messages)
-    run = http_client.post(f"{door}/api/incidents/demo", json=SCENARIO).raise_for_status().json()["run_id"]
+    started = http_client.post(f"{door}/api/incidents/demo", json=SCENARIO, headers=ACTING)
+    run = started.raise_for_status().json()["run_id"]
     wait_until(lambda: len(theirs.messages) > posted, SECONDS, "a question in Slack")
     message = theirs.messages[-1]
     assert "Demo, simulated: approval requested: Grow the storage of core-db" in str(message["text"])
