@@ -36,6 +36,8 @@ class Traits:
         may_use_models: Whether language models and AI services may be called by default. If not, a separate setting
             must enable the calls, because they cost money.
         always_votes: Whether the agents vote even if no telemetry source is connected.
+        is_private: Whether reading an incident needs a role. If not, the reasons that it records must not name or
+            quote people.
     """
 
     world: World
@@ -48,6 +50,7 @@ class Traits:
     shares_quarantine: bool
     may_use_models: bool
     always_votes: bool
+    is_private: bool
 
 
 LIVE = Traits(
@@ -61,6 +64,7 @@ LIVE = Traits(
     shares_quarantine=True,
     may_use_models=True,
     always_votes=False,
+    is_private=True,
 )
 PRACTICE = Traits(
     world="practice",
@@ -73,6 +77,7 @@ PRACTICE = Traits(
     shares_quarantine=False,
     may_use_models=False,
     always_votes=True,
+    is_private=False,
 )
 FIX_AHEAD = replace(LIVE, staffed=False, followed_up=False, learns=False, priced=False, may_use_models=False)
 """The traits of the record of a risk's fix, which acts on the live environment but is not an incident."""

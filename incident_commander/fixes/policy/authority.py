@@ -173,8 +173,7 @@ def authorise_plan(
         reasons.insert(0, "This action always needs approval." if catalogue[name].approval_only else IRREVERSIBLE)
     elif decision == by_trust:
         reasons.append(_BY_LEVEL[level])
-        # Visitors can read a demo incident, and the level's reason can name a person and quote them.
-        if standing.reason != DEFAULT_LEVEL and not incident.traits.simulated:
+        if standing.reason != DEFAULT_LEVEL and incident.traits.is_private:  # The reason can quote a person.
             reasons.append(format_clause_as_sentence(standing.reason))
     return Authorisation(
         decision=decision,

@@ -163,7 +163,7 @@ class Gate:
         chooser: _Chooser = "model" if proposed else "person" if ordered else "agents"
         expected = [await _predict_surroundings(site, step) for step in plan.all_steps]
         async with self._register.reading() as entry:
-            stopped = describe_kill_switch_block(await entry.kill_switch(), in_demo=incident.traits.simulated)
+            stopped = describe_kill_switch_block(await entry.kill_switch(), says_why=incident.traits.is_private)
             if stopped and plan.action is not None:
                 return Authorisation(decision="deny", rule="kill-switch", reason=stopped)
             decisions: list[Authorisation] = []
@@ -444,7 +444,7 @@ async def _check_votes(entry: GateTransaction, certificate: Certificate | Order,
 
 async def _check_round(entry: GateTransaction, incident: Incident, round: int, plan: Plan) -> None:
     """Refuse if the kill switch is on, or if the round was used for another plan."""
-    stopped = describe_kill_switch_block(await entry.kill_switch(), in_demo=incident.traits.simulated)
+    stopped = describe_kill_switch_block(await entry.kill_switch(), says_why=incident.traits.is_private)
     if stopped:
         raise StoppedByKillSwitch(f"{stopped}, so no action or rollback can run")
     holder = await entry.claim(incident.id, round, plan.digest)

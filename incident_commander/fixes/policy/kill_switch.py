@@ -54,11 +54,11 @@ async def set_kill_switch(unit: Unit, on: bool, by: str, reason: str, now: datet
     return thrown
 
 
-def describe_kill_switch_block(switch: KillSwitch, *, in_demo: bool = False) -> str:
+def describe_kill_switch_block(switch: KillSwitch, *, says_why: bool = True) -> str:
     """Return the reason why actions are blocked, or an empty string while the switch is off.
 
-    Visitors can read a demo incident, so it does not say who turned the switch on, or why.
+    With `says_why`, it includes who turned the switch on, and their reason.
     """
     if not switch.on:
         return ""
-    return "the kill switch is on" if in_demo else f"the kill switch is on ({switch.by}: {switch.reason})"
+    return f"the kill switch is on ({switch.by}: {switch.reason})" if says_why else "the kill switch is on"

@@ -168,4 +168,5 @@ class SlackAsking:
 
 
 async def _is_quiet_demo(unit: Unit, asked: PendingApproval) -> bool:
-    return asked.simulated and await unit.practice.is_quiet((await unit.incidents.get(asked.incident_id)).practice_run)
+    incident = await unit.incidents.find(asked.incident_id)
+    return incident is not None and await unit.practice.is_quiet(incident.practice_run)

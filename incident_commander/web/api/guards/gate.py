@@ -172,7 +172,7 @@ async def _fields(request: Request) -> Fields:
     body = sent if isinstance(sent, dict) else {}
     return {
         "incident": named.get("incident_id"),
-        "run": named.get("run_id") or request.query_params.get("practice_run"),
+        "run": named.get("run_id", request.query_params.get("practice_run")),
         "risk": named.get("risk_id"),
         "other": body.get("to" if "fingerprint" in named else "incident_id"),
         "class": body.get("scope") == "class" or None,
