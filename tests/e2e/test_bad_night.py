@@ -202,6 +202,7 @@ def follow_advice_for_production(night: Night) -> None:
 
     variables = variables.replace("https://incidents.example.com", night.public_url)
     night.settings |= dict(line.split("=", 1) for line in variables.splitlines())
+    night.settings["IC_ANONYMOUS"] = ""  # the default
     night.server.stop()
     night.server.start(**night.settings)
     start_https_proxy(night)

@@ -77,7 +77,7 @@ class AlertOutcome(Value):
 
 _SAME_ALERT = "The same alert fired again."
 _NOW_VERIFIED = "A known sender has now reported this alert, so it continues in another incident."
-_BEGAN_AGAIN = "A sender that is not known had reported the end of this alert, and it has now started again."
+_BEGAN_AGAIN = "This alert is firing again. Its earlier resolution was refused, because the sender was not known."
 _WAITS_FOR_CONTRIBUTORS = "This alarm watches several time series. It becomes an alert only if none of them reports."
 _END_WAS_MISSED = "The alarm started firing again, so it had ended in between, although that was not reported."
 _ALARM_WAS_DELETED = "The alarm was deleted, which does not show that the problem is over."

@@ -98,7 +98,7 @@ def _print_details(restored: RestoredBackup) -> None:
     if foreign := restored.backup.foreign_tables:
         typer.echo(f"tables of other programs are in the file and were not restored: {', '.join(foreign)}", err=True)
     if restored.aside:
-        typer.echo(f"What was in the way is now in {join_with_and(restored.aside)}. Nothing was deleted.")
+        typer.echo(f"The previous data was moved to {join_with_and(restored.aside)}. Nothing was deleted.")
     if restored.to_enter_again is None:
         typer.echo(f"The keys came from {restored.keys_source}.")
     else:
@@ -107,7 +107,7 @@ def _print_details(restored: RestoredBackup) -> None:
             "undone. If you find the keys, restore the backup again with --replace, and with --keys or IC_SECRET_KEY."
         )
         _print_list("These could not be decrypted. Enter them again, or apply an export:", restored.to_enter_again)
-    _print_list("This access works again. Revoke whatever was revoked after the backup:", restored.access)
+    _print_list("This access works again. Revoke anything that you had revoked after the backup:", restored.access)
     if restored.is_recorded:
         typer.echo("The kill switch is on. Turn it off when you have reviewed the access and the open incidents.")
     else:

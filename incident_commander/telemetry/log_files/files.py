@@ -46,7 +46,7 @@ def open_log_file(path: str) -> BinaryIO:
     def open_target(_: str, flags: int) -> int:
         target, link_owners = _resolve_links(Path(path).absolute())
         if link_owners and not link_owners <= {0, os.geteuid(), target.lstat().st_uid}:
-            raise PermissionError("it is reached through a link that belongs to another user than the file")
+            raise PermissionError("its path has a symbolic link that belongs to another user than the file's owner")
         # Since it was listed, the file may have been replaced by a link, or by a named pipe whose opening would hang.
         return os.open(str(target), flags | os.O_NOFOLLOW | os.O_NONBLOCK)
 

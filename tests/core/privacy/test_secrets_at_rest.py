@@ -20,7 +20,7 @@ from incident_commander.core.store.manual_changes import load_real_record, recor
 from incident_commander.core.story.team import build_team
 from incident_commander.incidents.workflows.encryption import EncryptingSerializer
 from incident_commander.oncall.silences import is_silenced
-from incident_commander.server.operating.backup import write_backup
+from incident_commander.server.operating.backup.writing import write_backup
 from incident_commander.server.operating.remasking import encrypt_earlier_rows
 from tests.web.api.served import webhook
 

@@ -33,7 +33,7 @@ def test_a_second_server_serves_the_same_build_under_a_sub_path(viewer, browser,
     assert {path.name for path in folder.iterdir()} == {".env", ".data", "runbooks", "rxconfig.py"}
     page = viewer.open("/ops")
     page.goto(url)
-    expect(page.locator("#installation")).to_contain_text("database")
+    expect(page.locator("#installation")).to_contain_text("Health is shown to people who can read")
     page.goto(f"http://127.0.0.1:{port}/ops?status=closed")
     expect(page).to_have_url(f"{url}/ops?status=closed")
 

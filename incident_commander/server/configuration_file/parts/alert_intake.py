@@ -30,7 +30,7 @@ class AlertIntakePart(TablePart):
         secret, access = content.get("secret", ""), content.get("access", "secret")
         is_replaced = secret != before.content.get("secret", "")
         if is_replaced and saved.was_revoked:
-            problem = "a secret was revoked in Setup, and this may be that one. Export again, or remove this line"
+            problem = "this secret may have been revoked in Setup. Export again, or remove this line"
             raise BadContent((self.name, "secret"), problem)
         if saved.was_restricted and OPENNESS[access] > OPENNESS[saved.access]:
             problem = "this access was restricted in Setup. Export again, or remove this line"
@@ -42,7 +42,7 @@ class AlertIntakePart(TablePart):
 
         warnings = []
         if is_replaced and saved.seed:
-            warnings.append("Alerts with the secret that Setup shows now are refused from then on.")
+            warnings.append("After this change, alerts that use the current secret are refused.")
         return TableChange(write, widens=True, warnings=warnings)
 
 

@@ -50,8 +50,8 @@ def choose_keys(settings: Settings, backup: UnpackedBackup, path: Path, given: P
         return ChosenKeys(secret, found.files if found else backup.keys, "IC_SECRET_KEY")
     if secret and found:
         raise BackupRefused(
-            "IC_SECRET_KEY does not match the backup's key files. Unset it. To keep using the variable, then set it "
-            "to what `incident-commander secret-key` prints after the restore"
+            "IC_SECRET_KEY does not match the backup's key files. Unset it, and restore again. To keep using the "
+            "variable, set it afterwards to the output of `incident-commander secret-key`"
         )
     if found:
         return found

@@ -61,7 +61,7 @@ def _describe_dependent_values(connection: Connection) -> Iterator[str]:
     if people := sorted(json.loads(read(_PERSONAL_CHANNELS))):
         yield f"The phone numbers, addresses and push devices of {join_with_and(people)}."
     if connection.scalar(select(_VALUES.c.name).where(_VALUES.c.name.startswith(_REFRESH_TOKENS)).limit(1)):
-        yield "The confirmations of single sign-on. Those people must sign in again, or they lose access in a day."
+        yield "The refresh tokens of single sign-on. Its users must sign in again within a day to keep their access."
     if _ENCRYPTED_FIELDS in read("imported heartbeats"):
         yield "The secrets in the descriptions of imported heartbeats."
     if any(_ENCRYPTED_FIELDS in read(name) for name in ("silences", "silences with patterns")):

@@ -149,7 +149,7 @@ def _people() -> rx.Component:
             render_text_field("Name or email address", "name", required=True, max_length=64),
             _roles(),
             render_checkbox(
-                "Reset the account if it exists. This ends its password, sessions, tokens and push devices.",
+                "Reset the account if it exists. This removes its password, sessions, tokens and push devices.",
                 name="resets",  # A field called reset would hide the form's own method.
                 wide=True,
             ),
