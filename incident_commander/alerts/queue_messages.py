@@ -19,6 +19,7 @@ from .parsing.other_formats import build_wrong_endpoint_error
 from .sources.cloudwatch import Origin, read_alarm_messages
 from .sources.eventbridge import is_taken, parse_eventbridge
 from .sources.sns import parse_sns
+from .sources.sns_text import read_alertmanager_text
 
 QUEUE_PERMISSIONS = ("sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:ChangeMessageVisibility", "sqs:GetQueueAttributes")
 """What the reader of a queue needs."""
@@ -104,8 +105,8 @@ def parse_queued(
     """
     try:
         document: JsonValue = parse_shallow_json(body)
-    except (ValueError, RecursionError) as error:
-        raise BadAlert("body", body, "this is not JSON", f"send {_EXPECTED}") from error
+    except ValueError, RecursionError:
+        return _parse_text(body, sent_at, received_at)
     if isinstance(document, dict) and "detail-type" in document:
         if not is_taken(document):
             kind = str(document["detail-type"])[:80]
@@ -126,3 +127,10 @@ def parse_queued(
         )
         return read_alarm_messages(document, origin)
     raise build_wrong_endpoint_error(document, _EXPECTED)
+
+
+def _parse_text(body: str, sent_at: datetime, received_at: datetime) -> Parsed:
+    """Read Alertmanager's text from raw message delivery. Any other text may not be from SNS at all."""
+    if parsed := read_alertmanager_text(body, sent_at, received_at):
+        return parsed
+    raise BadAlert("body", body, "this is not JSON", f"send {_EXPECTED}")

@@ -86,9 +86,9 @@ def test_an_alertmanager_with_the_configuration_shown_sends_its_alerts_through_t
         wait_until(lambda: topic.alert_statuses(incident["id"]) == ["resolved"], PATIENCE_SECONDS, "the resolution")
 
 
-def test_a_text_that_is_published_opens_nothing(topic: Topic) -> None:
+def test_json_that_is_no_alarm_opens_nothing(topic: Topic) -> None:
     before = len(topic.incidents())
-    topic.publish("Alerts Firing: HighErrorRatio")
+    topic.publish(json.dumps({"firing": "HighErrorRatio"}))
     elsewhere: JsonValue = {"Dimensions": [{"value": "invoices-db", "name": "DBInstanceIdentifier"}]}
     topic.publish(json.dumps(message("after the text", at=stamp(datetime.now(UTC)), Trigger=elsewhere)))
     wait_until(lambda: _titled(topic, "after the text"), PATIENCE_SECONDS, "the alarm after it")

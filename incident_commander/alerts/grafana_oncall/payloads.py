@@ -104,7 +104,7 @@ def parse_integration_notification(integration: Integration, envelope: SnsEnvelo
     try:
         body = parse_shallow_json(envelope.message)
     except ValueError, RecursionError:
-        body = envelope.message
+        return parse_integration_payload(integration, {"message": envelope.message}, received_at)
     payload: JsonObject = body if isinstance(body, dict) else {"message": body}
     with suppress(BadAlert):
         if (parsed := read_notification(envelope, received_at)).alerts:

@@ -24,6 +24,7 @@ from ..parsing.limits import MAX_ALERTS, MAX_LABEL_CHARACTERS, MAX_MESSAGE_CHARA
 from ..parsing.other_formats import build_wrong_endpoint_error
 from .cloudwatch import Origin, read_alarm_messages
 from .eventbridge import parse_eventbridge
+from .sns_text import read_alertmanager_text, read_plain_text
 
 EnvelopeType = Literal["Notification", "SubscriptionConfirmation", "UnsubscribeConfirmation"]
 _SIGNED: dict[EnvelopeType, tuple[str, ...]] = {
@@ -56,6 +57,7 @@ class SnsEnvelope:
     signature: str
     signing_cert_url: str
     subscribe_url: str
+    subject: str = ""
 
     @property
     def account(self) -> str:
@@ -88,16 +90,19 @@ def read_envelope(body: JsonValue) -> SnsEnvelope:
         signature=read_text(body.get("Signature"), "Signature", MAX_LABEL_CHARACTERS),
         signing_cert_url=read_text(body.get("SigningCertURL"), "SigningCertURL", MAX_URL_CHARACTERS),
         subscribe_url=texts.get("SubscribeURL", ""),
+        subject=texts.get("Subject", ""),
     )
 
 
 def read_notification(envelope: SnsEnvelope, received_at: datetime) -> Parsed:
-    """Read the content of a notification: CloudWatch alarms, or an event that EventBridge sent to the topic.
+    """Read the content of a notification: CloudWatch alarms, an event that EventBridge sent, or plain text.
 
     Raises:
-        BadAlert: The notification contains no valid alarm or event.
+        BadAlert: The notification is empty, or is JSON without a valid alarm or event.
     """
-    return _parse_inner_message(envelope.message, "Message", envelope.topic_arn, envelope.timestamp, received_at)
+    return _parse_inner_message(
+        envelope.message, envelope.subject, "Message", envelope.topic_arn, envelope.timestamp, received_at
+    )
 
 
 def parse_sns(body: JsonValue, received_at: datetime) -> Parsed:
@@ -147,16 +152,20 @@ def _parse_unsigned_notification(fields: Mapping[str, JsonValue], path: str, rec
     message = _signed_text(fields.get("Message"), f"{path}Message")
     topic_arn = _signed_text(fields.get("TopicArn"), f"{path}TopicArn")
     timestamp = read_time(fields.get("Timestamp"), f"{path}Timestamp")
-    return _parse_inner_message(message, f"{path}Message", topic_arn, timestamp, received_at)
+    subject = _signed_text(fields.get("Subject") or "", f"{path}Subject")
+    return _parse_inner_message(message, subject, f"{path}Message", topic_arn, timestamp, received_at)
 
 
 def _parse_inner_message(
-    message: str, field: str, topic_arn: str, published_at: datetime, received_at: datetime
+    message: str, subject: str, field: str, topic_arn: str, published_at: datetime, received_at: datetime
 ) -> Parsed:
     try:
         document: JsonValue = parse_shallow_json(message)
     except (ValueError, RecursionError) as error:
-        raise _not_an_alarm(field, message, "this is not JSON") from error
+        if not message.strip():
+            raise _not_an_alarm(field, message, "this is empty") from error
+        parsed = read_alertmanager_text(message, published_at, received_at)
+        return parsed or read_plain_text(message, subject, topic_arn, published_at, received_at)
     if isinstance(document, dict) and "detail-type" in document:
         return parse_eventbridge(document, received_at)
     if not isinstance(document, list) and not (isinstance(document, dict) and "AlarmName" in document):
@@ -173,8 +182,8 @@ def _parse_inner_message(
 
 def _not_an_alarm(field: str, message: str, problem: str) -> BadAlert:
     remedy = (
-        "send a CloudWatch alarm or an EventBridge event as JSON. An Alertmanager sends text unless it is "
-        f"configured like this:\n\n{build_alertmanager_sns_config()}"
+        "send plain text, or a CloudWatch alarm or an EventBridge event as JSON. In Alertmanager, keep the default "
+        f"message, or use this one:\n\n{build_alertmanager_sns_config()}"
     )
     return BadAlert(field, message, problem, remedy)
 

@@ -218,9 +218,12 @@ def test_a_list_of_no_alarms_or_too_many_is_refused(number: int) -> None:
         by_sns([{}] * number)
 
 
-@pytest.mark.parametrize(
-    "text", ["", "[FIRING:1] HighErrorRate (checkout)", "5", '"text"', "{}", "[" * 100_000, "1" * 5000]
-)
+@pytest.mark.parametrize("text", ["[" * 100_000, "1" * 5000], ids=["nested", "long"])
+def test_a_message_that_is_too_large_for_json_is_read_as_text(text: str) -> None:
+    assert only(by_sns(text)).status == "firing"
+
+
+@pytest.mark.parametrize("text", ["", " \n", "5", '"text"', "{}"])
 def test_a_message_that_is_no_alarm_shows_how_to_configure_an_alertmanager(text: str) -> None:
     with pytest.raises(BadAlert) as caught:
         by_sns(text)

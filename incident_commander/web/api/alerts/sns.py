@@ -35,7 +35,7 @@ _ENVELOPE: JsonValue = {
         "MessageId": {"type": "string"},
         "TopicArn": {"type": "string"},
         "Subject": {"type": ["string", "null"]},
-        "Message": {"type": "string", "description": "A CloudWatch alarm's JSON, or an EventBridge event's, as a text"},
+        "Message": {"type": "string", "description": "Plain text, or the JSON of an alarm or an EventBridge event"},
         "Timestamp": {"type": "string", "format": "date-time"},
         "SignatureVersion": {"type": "string", "enum": ["1", "2"]},
         "Signature": {"type": "string", "description": "Base64"},

@@ -136,11 +136,22 @@ async def test_other_topics_than_those_of_the_setting_are_forbidden(tmp_path: Pa
         assert "IC_SNS_TOPICS" in error["remedy"]
 
 
-async def test_the_default_text_of_an_alertmanager_is_answered_with_its_configuration(doors: AwsDoors) -> None:
-    text = "Alerts Firing:\nLabels:\n - alertname = HighErrorRate\nAnnotations:\nSource: http://prometheus/graph\n"
-    error = assert_refused(await doors.sns(envelope(text, Subject="[FIRING:1] HighErrorRate")), 422, "Message")
-    assert "sns_configs" in error["remedy"]
-    assert 'subject: ""' in error["remedy"]
+async def test_the_default_text_of_an_alertmanager_opens_and_resolves_in_the_order_of_publishing(
+    doors: AwsDoors,
+) -> None:
+    became = []
+    for minutes, status in ((9, "Firing"), (7, "Firing"), (5, "Resolved"), (7, "Firing")):
+        text = f"\nAlerts {status}:\nLabels:\n - alertname = HighErrorRate\nAnnotations:\nSource: \n"
+        answer = await doors.sns(envelope(text, Timestamp=stamp(datetime.now(UTC) - timedelta(minutes=minutes))))
+        became.append(answer.json()["outcomes"][0]["became"])
+    assert became == ["opened", "resent", "resolved", "recorded"]
+
+
+async def test_any_other_text_opens_an_incident_that_its_subject_can_resolve(doors: AwsDoors) -> None:
+    answers = [
+        await doors.sns(envelope("Disk full", Subject=f"[{status}] Disk")) for status in ("FIRING:1", "RESOLVED")
+    ]
+    assert [answer.json()["outcomes"][0]["became"] for answer in answers] == ["opened", "resolved"]
 
 
 @pytest.mark.parametrize("body", [[], 5, "text", {}, {"Type": "Notification"}, message(), {"Records": [{}]}])
