@@ -14,6 +14,7 @@ from incident_commander.core.telemetry import Gap, MetricSeries, Window
 
 from ..json_api import ApiError
 from .client import DatadogClient, DatadogQueryResult
+from .environments import ALL_ENVIRONMENTS, build_metric_scope
 from .metrics import CHECK_SECONDS, QuerySpan
 from .readings import DatadogMetricDefinition, DatadogReadings, choose_metric_definitions
 from .series import convert_to_service_series
@@ -26,7 +27,9 @@ class DatadogCapacityScan:
     """Reads each definition of a utilisation with one request. A locator is the name of its metric in Datadog."""
 
     def __init__(self, client: DatadogClient, readings: DatadogReadings, env: str) -> None:
-        self._client, self._env = client, env
+        self._client = client
+        self._scope = build_metric_scope(env)
+        self._env = "" if env == ALL_ENVIRONMENTS else env
         shares = (each for each in readings.readings if each.unit == "percent" and _kind(each) in UTILIZATIONS)
         self._readings = DatadogReadings(readings=tuple(shares))
 
@@ -56,7 +59,7 @@ class DatadogCapacityScan:
             part = next((tag for start, tag in _PARTS.items() if reading.name.startswith(start)), "")
             split = reading.updated({"tags": tuple(dict.fromkeys(filter(None, (*reading.tags, part))))})
             peak = f".rollup({reading.by})" if reading.by in ("min", "max") and reading.over == "mean" else ""
-            queries = [query + peak for query in split.queries(f"env:{self._env}" if self._env else "*")]
+            queries = [query + peak for query in split.queries(self._scope)]
             try:
                 answer = await self._client.timeseries(queries, span.start, span.end, span.step)
             except ApiError as error:

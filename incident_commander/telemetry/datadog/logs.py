@@ -16,6 +16,7 @@ from ..log_parsing.helpers import API_HELPER
 from ..log_parsing.records import read_fields
 from ..log_parsing.search_words import BEGINNINGS, INSIDE, PHRASES
 from .client import DatadogClient, LogAttributes
+from .environments import build_log_filter
 
 _WORDS = (*(f"*{word}*" for word in INSIDE), *(f"{word}*" for word in BEGINNINGS), *map(json.dumps, PHRASES))
 QUERY = (
@@ -36,13 +37,13 @@ class DatadogLogs(LogPages[str]):
     """Reads error and warning lines from Datadog. Implements `LogsPort`.
 
     Args:
-        env: The value of the `env` tag to filter by, or an empty string for all environments.
+        env: The environments to read, as in `DatadogAt`.
     """
 
     def __init__(self, client: DatadogClient, env: str) -> None:
         super().__init__(client, "set IC_DATADOG_ENV, or look at the others in Datadog's log explorer")
         self._client = client
-        self._in_env = f"env:{json.dumps(env)} " if env else ""
+        self._in_env = build_log_filter(env)
         self._query = self._in_env + QUERY
 
     async def _page(self, start: int, end: int, cursor: str | None) -> LogLinePage[str]:

@@ -18,12 +18,13 @@ from ..json_api import REQUEST_SECONDS, ApiError, validate_secret_setting, valid
 from ..source import SourceMisconfigured, SourceState, summarise_gaps
 from .capacities import NAME, DatadogCapacityScan
 from .client import DatadogClient, ScanClient
+from .environments import build_metric_scope
 from .logs import DatadogLogs
 from .metrics import DatadogMetrics
 from .readings import load_readings
 
 _SITE = re.compile(r"^(?:https?://)?(?:app\.|api\.)?([a-z0-9-]+(?:\.[a-z0-9-]+)+)/?$")
-_ENV = re.compile(r"^[\w./:-]+$")
+_ENV = re.compile(r"^(?:[\w./:-]+|\*)$")
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +33,7 @@ class DatadogAt:
 
     Attributes:
         site: The Datadog site, such as `datadoghq.eu`. If `url` is set, it overrides the site's API address.
-        env: The value of the `env` tag to filter by, or an empty string for all environments.
+        env: The value of the `env` tag to filter by, `*` for all, or empty to leave out other stages than production.
         metrics: A user-supplied file of metric definitions.
     """
 
@@ -75,7 +76,7 @@ class DatadogSource(HttpSource):
         self._client = DatadogClient(url, headers, seconds, breaker)
         self._scan_client, readings = ScanClient(url, headers, 3 * seconds, None), load_readings(at.metrics)
         self._scan = DatadogCapacityScan(self._scan_client, readings, env)
-        self._metrics = DatadogMetrics(self._client, readings, f"env:{env}" if env else "*")
+        self._metrics = DatadogMetrics(self._client, readings, build_metric_scope(env))
         self._logs = DatadogLogs(self._client, env)
         super().__init__(self._client)
         self._down: set[Signal] = set()
@@ -119,7 +120,8 @@ class DatadogSource(HttpSource):
         if isinstance(series, Incomplete):
             return self._last.note("degraded", summarise_gaps(series.gaps))
         if not series:
-            remedy = "check the tag in IC_DATADOG_ENV" if self._env else "add yours with IC_DATADOG_METRICS"
+            by_default = "add yours with IC_DATADOG_METRICS, or set IC_DATADOG_ENV if they are not from production"
+            remedy = "check the tag in IC_DATADOG_ENV" if self._env else by_default
             return self._last.note("degraded", f"its queries returned no metrics for the last half hour; {remedy}")
         services, metrics = {each.service for each in series}, {each.metric for each in series}
         found = f"queries for {format_count(len(services), 'service')} returned {format_count(len(metrics), 'metric')}"
