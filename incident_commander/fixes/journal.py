@@ -71,6 +71,11 @@ class Headway(Value):
     completed: int = 0
     planned_seconds: float = 0.0
 
+    @property
+    def outcome_after_wait(self) -> Ended:
+        """The outcome if the wait ends now. Healthy work that the platform still holds back has not failed."""
+        return "unknown" if self.planned_seconds else "half_done"
+
     def extends_wait(self, most_completed: int, waited: timedelta) -> bool:
         return self.completed > most_completed or waited.total_seconds() < self.planned_seconds
 
@@ -460,7 +465,7 @@ class JournalExecutor(ABC):
                 deadline = now + patience
             if now >= deadline:
                 detail = f"not finished after {(deadline - begun).total_seconds():.0f} s: {progress.detail}{taken}"
-                return await self._finish(execution, task, "half_done", detail)
+                return await self._finish(execution, task, progress.headway.outcome_after_wait, detail)
             await self._clock.advance_to(min(now + self._poll, deadline))
 
     async def _progress(self, execution: Execution, task: RunningOperation) -> Progress:

@@ -404,7 +404,7 @@ class CheckOutcome(Value):
     Attributes:
         observed: The last value of the metric, or None if there was none.
         before: The value just before the action, or None if it is unknown.
-        seen: Whether the metric could be read. If it could not, the outcome proves neither success nor failure.
+        seen: Whether the result could be measured. If it could not, the outcome proves neither success nor failure.
     """
 
     check: Check

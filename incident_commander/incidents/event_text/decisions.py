@@ -165,7 +165,7 @@ def _check_judged(outcome: CheckOutcome) -> EventText:
     check = describe_check_goal(outcome.check) if outcome.check.guard else text.describe_check_condition(outcome.check)
     if outcome.met:
         return EventText(f"{noun} passed: {check}", outcome.reason if outcome.check.guard else "", "good")
-    result = "failed" if outcome.seen else "had no data"
+    result = "failed" if outcome.seen else "was inconclusive"
     return EventText(f"{noun} {result}: {check}", outcome.reason, "bad")
 
 

@@ -28,8 +28,8 @@ async def read_check_data(
     gaps: list[Gap] = []
     if not all(check.workload or check.units for check in checks):
         found = await read_or(gaps, partial(context.environment.metrics.metrics, window), ())
-    for port in context.environment.clusters if any(check.workload for check in checks) else ():
-        clusters += await read_or(gaps, port.cluster, ())
+    if any(check.workload for check in checks):
+        clusters = await read_clusters(context, gaps)
     found += await _host_states(context, checks, gaps)
     for key in (check.alert for check in checks if check.alert):
         alerts = await context.list_watched_alerts()
@@ -39,6 +39,14 @@ async def read_check_data(
         gaps += read.gaps
     context.note_gaps(gaps)
     return found, clusters, "; ".join(dict.fromkeys(f"{gap.reason}; {gap.remedy}" for gap in gaps))
+
+
+async def read_clusters(context: StageContext, gaps: list[Gap]) -> tuple[ClusterState, ...]:
+    """Return the state of the clusters that can be read, and append the reasons for the others to `gaps`."""
+    clusters: tuple[ClusterState, ...] = ()
+    for port in context.environment.clusters:
+        clusters += await read_or(gaps, port.cluster, ())
+    return clusters
 
 
 async def explain_unseen_recovery(context: StageContext) -> str:

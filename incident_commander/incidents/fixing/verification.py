@@ -10,19 +10,21 @@ from incident_commander.core.alert import Alert
 from incident_commander.core.event import AgentRun
 from incident_commander.core.fixes.plan import Check, CheckOutcome, Plan, Receipt
 from incident_commander.core.fixes.verdict import FixVerdict, is_decisive, is_harm
+from incident_commander.core.kubernetes import ClusterState
 from incident_commander.core.marks import mark_text
 from incident_commander.core.record import IncidentRecord
 from incident_commander.core.story import Story, StoryStep
-from incident_commander.core.telemetry import MetricSeries
+from incident_commander.core.telemetry import Gap, MetricSeries
 from incident_commander.core.texts.wording import check_subject, format_clause_as_sentence
 from incident_commander.fixes import verification
 from incident_commander.fixes.journal import OutsideChange
 from incident_commander.fixes.verification.guards import was_already_failing
+from incident_commander.fixes.verification.rollouts import allow_for_slow_rollout
 from incident_commander.fixes.verification.verdicts import decide_verdict, has_vanished
 
 from ..risks.checks import judge_risk
 from ..stage_context import StageContext
-from .check_data import read_check_data
+from .check_data import read_check_data, read_clusters
 from .new_alerts import NewAlertWatch, list_exposed_services, note_registered_checks
 from .reverts import build_reverted_verdict, find_outside_change
 
@@ -206,6 +208,7 @@ class FixWatch:
         judge = partial(verification.judge_checks, self._registered, *facts)
         outcomes = await asyncio.to_thread(judge) if clusters else judge()  # a large cluster takes seconds
         self._computing_seconds += time.perf_counter() - start
+        outcomes = await self._allow_for_rollouts(outcomes, clusters)
         recorded = {(outcome.check, outcome.met, outcome.seen) for outcome in context.findings.check_outcomes}
         for index, outcome in enumerate(outcomes):
             if outcome is None or not self._counts(outcome):
@@ -220,6 +223,26 @@ class FixWatch:
                 await context.flush()
         await self._note_missing_data(outcomes, gap, now, has_clusters=bool(clusters))
         return any(map(self._may_be_relapsing, self._checks, outcomes, strict=True))
+
+    async def _allow_for_rollouts(
+        self, outcomes: Sequence[CheckOutcome | None], clusters: Sequence[ClusterState]
+    ) -> tuple[CheckOutcome | None, ...]:
+        """Return the outcomes, in which a missed deadline proves nothing if the fix's rollout needs more time."""
+        missed = [outcome for outcome in outcomes if outcome and self._has_missed_deadline(outcome)]
+        if missed and not clusters:
+            gaps: list[Gap] = []
+            clusters = await read_clusters(self._context, gaps)
+            self._context.note_gaps(gaps)
+        targets, began_at = [action.target for action in self._plan.actions], self._receipt.received_at
+        allowed = {outcome.check: allow_for_slow_rollout(outcome, targets, clusters, began_at) for outcome in missed}
+        return tuple(allowed.get(outcome.check, outcome) if outcome else None for outcome in outcomes)
+
+    def _has_missed_deadline(self, outcome: CheckOutcome) -> bool:
+        """Return whether a recovery has not come in time. Harm, a relapse and a vanished service are worse."""
+        check, earlier = outcome.check, self._outcomes.get(outcome.check)
+        if not outcome.seen or outcome.met or has_vanished(outcome) or (earlier and earlier.met):
+            return False
+        return is_decisive(check, self._checks) and not (check.guard or check.risk or check.units)
 
     async def _is_unrelated(self, guard: Check, before: float | None) -> bool:
         """Return whether a failed guard's service was failing before the fix, and has no known link to the fix.

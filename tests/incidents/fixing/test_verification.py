@@ -88,7 +88,7 @@ async def test_what_cannot_be_seen_during_verification_proves_nothing(tmp_path: 
             "The fix could not be verified. Latency p99 of orders could not be read: access was denied; "
             "allow it. The fix was not undone. "
         )
-        assert any(each.startswith("Check had no data: ") for each in await titles(world))
+        assert any(each.startswith("Check was inconclusive: ") for each in await titles(world))
 
 
 async def test_a_guard_that_cannot_be_seen_to_the_end_does_not_count_as_held(tmp_path: Path) -> None:
