@@ -45,27 +45,29 @@ def url(tmp_path_factory, pager):
         yield url
 
 
-def read(url, path):
-    return http_client.get(url + path).raise_for_status().json()
+def read(url, path, headers=None):
+    return http_client.get(url + path, headers=headers).raise_for_status().json()
 
 
-def start_practice_run(url, request):
-    return http_client.post(f"{url}/api/incidents/demo", json=request).raise_for_status().json()["run_id"]
+def start_practice_run(url, request, headers=None):
+    return (
+        http_client.post(f"{url}/api/incidents/demo", json=request, headers=headers).raise_for_status().json()["run_id"]
+    )
 
 
-def assert_fixed_once_and_verified(url, run):
+def assert_fixed_once_and_verified(url, run, headers=None):
     def finished():
-        incidents = read(url, f"/api/incidents?practice_run={run}")["incidents"]
+        incidents = read(url, f"/api/incidents?practice_run={run}", headers)["incidents"]
         return next((each for each in incidents if each["status"] in ("resolved", "escalated", "closed")), None)
 
     incident = wait_until(finished, HUNG_AFTER_SECONDS, "the end of the incident")
-    events = read(url, f"/api/incidents/{incident['id']}/timeline")["events"]
+    events = read(url, f"/api/incidents/{incident['id']}/timeline", headers)["events"]
     assert incident["status"] == "resolved"
     assert [event["kind"] for event in events].count("action.received") == 1
     assert {event["payload"]["met"] for event in events if event["kind"] == "check.judged"} == {True}
 
 
-def test_a_demo_incident_ends_in_a_verified_fix(url):
+def test_a_visitors_demo_incident_ends_in_a_verified_fix(url):
     assert_fixed_once_and_verified(url, start_practice_run(url, {}))
 
 
@@ -83,11 +85,13 @@ def test_a_real_alert_pages_somebody(url, pager):
 
 def test_a_killed_server_resumes_its_incident(tmp_path):
     with worker(tmp_path) as (url, processes):
-        run = start_practice_run(url, NEEDS_APPROVAL)
-        (question,) = wait_until(lambda: read(url, "/api/approvals")["approvals"], HUNG_AFTER_SECONDS, "a question")
+        run = start_practice_run(url, NEEDS_APPROVAL, ACTING)
+        (question,) = wait_until(
+            lambda: read(url, "/api/approvals", ACTING)["approvals"], HUNG_AFTER_SECONDS, "a question"
+        )
         processes.kill()
     with worker(tmp_path) as (url, _):
         answer = {"plan": question["plan"], "answer": "approved"}
         approval = f"{url}/api/incidents/{question['incident_id']}/approval"
         http_client.post(approval, json=answer, headers=ACTING).raise_for_status()
-        assert_fixed_once_and_verified(url, run)
+        assert_fixed_once_and_verified(url, run, ACTING)

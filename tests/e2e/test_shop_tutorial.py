@@ -22,7 +22,7 @@ def test_a_reader_gets_from_a_bad_release_to_a_verified_rollback(browser: Browse
     }
     with reader(tmp_path, browser, replacements) as somebody:
         done = somebody.follow("first-real-incident.md")
-    assert {"run", "printed", "open", "paste", "press", "select", "shown", "interrupt"} <= set(done)
+    assert {"run", "printed", "link", "press", "select", "shown", "interrupt"} <= set(done)
     shop = somebody.terminals[0].log.read_text()
     assert shop.count("Rolled back checkout") == 1
     assert "The shop has stopped." in shop

@@ -70,9 +70,9 @@ def test_the_official_client_reports_a_change(client: pagerduty.EventsApiV2Clien
 
 def test_the_official_client_hears_what_is_wrong_and_what_to_do(client: pagerduty.EventsApiV2Client) -> None:
     with pytest.raises(pagerduty.HttpError) as caught:
-        client.trigger("too long a key", "db-7", dedup_key="k" * 300)
-    assert "dedup_key: the text has 300 characters" in sentence(caught.value)
-    assert "send at most 255" in sentence(caught.value)
+        client.trigger("", "db-7")
+    assert "payload.summary: this is missing" in sentence(caught.value)
+    assert "; send " in sentence(caught.value)
 
 
 @pytest.mark.full

@@ -1,5 +1,6 @@
 """Databases for tests: migrated once, copied for each."""
 
+import io
 import shutil
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager
@@ -18,6 +19,8 @@ from incident_commander.core.change import ChangeSource, ReportedChange
 from incident_commander.core.event import NewEvent
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database, build_blocking_database_url, upgrade_schema
+from incident_commander.core.store.dialect import create_migration_engine
+from incident_commander.core.store.upkeep.dump import dump_database, load_database_dump
 from incident_commander.core.store.url import find_sqlite_file
 from incident_commander.core.telemetry import Change
 
@@ -162,3 +165,12 @@ def reported_change(
     """A deployment that somebody reported."""
     change = Change(at=at, service=ServiceName(service), kind="deploy", reference=key, summary=f"deployed {service}")
     return ReportedChange(change=change, source=source, key=key, account=account, received_at=received_at)
+
+
+def copy_database(source_url: str, target_url: str) -> None:
+    """Load a dump of one database into another, as a restore does."""
+    dump, engine = io.BytesIO(), create_migration_engine(target_url)
+    revision = dump_database(source_url, dump).revision
+    with engine.begin() as connection:
+        load_database_dump(connection, revision, dump.getvalue().splitlines())
+    engine.dispose()

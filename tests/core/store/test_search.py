@@ -1,7 +1,6 @@
 """The full-text search, with the same results on both databases."""
 
 import asyncio
-import io
 
 import pytest
 from hypothesis import given
@@ -13,10 +12,9 @@ from incident_commander.core.store.repositories.incident_list import Filters, Li
 from incident_commander.core.store.search import finding
 from incident_commander.core.store.search.index import TEXTS
 from incident_commander.core.store.search.words import build_index_text, build_search_terms, hash_label
-from incident_commander.core.store.upkeep.dump import dump_database, load_database_dump
 from incident_commander.incidents.people.edits import record_note
 
-from .databases import NOON, Home, alert, connected, incident, opened, url_of
+from .databases import NOON, Home, alert, connected, copy_database, incident, opened, url_of
 
 ALERTS = {
     "queue": {
@@ -82,8 +80,8 @@ async def test_alerts_and_notes_are_found_also_in_earlier_data_and_after_a_resto
     await database.open()
     await finds_everything(database)
 
-    rows, copy = io.BytesIO(), Home(url_of(tmp_path / "copy.db"), home.key)
-    load_database_dump(copy.url, dump_database(home.url, rows).revision, rows.getvalue().splitlines())
+    copy = Home(url_of(tmp_path / "copy.db"), home.key)
+    copy_database(home.url, copy.url)
     async with opened(copy) as restored:
         await finds_everything(restored)
 

@@ -1,6 +1,5 @@
 """The facts of incidents are stored, so that a restart reads no event again and an upgrade reads each one once."""
 
-import io
 from datetime import timedelta
 from itertools import product
 from unittest.mock import Mock, patch
@@ -9,7 +8,6 @@ from incident_commander.core.base import get_utc_now
 from incident_commander.core.event import INSTALLATION
 from incident_commander.core.store.chain import Archived
 from incident_commander.core.store.repositories.milestones import Milestones
-from incident_commander.core.store.upkeep.dump import dump_database, load_database_dump
 from incident_commander.incidents.impact import history
 from incident_commander.incidents.impact.groups import BY_FIGURES
 from incident_commander.incidents.impact.periods import parse_reporting_period
@@ -18,7 +16,7 @@ from incident_commander.incidents.insights.tallies import count_incidents
 from incident_commander.web.views.pages.address import PageAddress
 from incident_commander.web.views.pages.loading import Pages
 from incident_commander.web.views.results import COUNTING, build_trend_rows
-from tests.core.store.databases import Home, opened, url_of
+from tests.core.store.databases import Home, copy_database, opened, url_of
 from tests.incidents.insights.month import build_month, store
 from tests.web.api.operations import MockedOperations
 
@@ -118,8 +116,8 @@ async def test_a_restored_backup_has_the_facts_and_reads_no_old_event(home: Home
         leader = LedgerResults(database)
         await leader.count_all(store=True)
         facts, results = await list_facts(leader), await leader.of(NOVEMBER)
-    dump, restored = io.BytesIO(), Home(url_of(tmp_path / "restored.db"), home.key)
-    load_database_dump(restored.url, dump_database(home.url, dump).revision, dump.getvalue().splitlines())
+    restored = Home(url_of(tmp_path / "restored.db"), home.key)
+    copy_database(home.url, restored.url)
     async with opened(restored) as database:
         with patch.object(Milestones, "between", side_effect=AssertionError("an old event was read")):
             assert await list_facts(LedgerResults(database)) == facts
