@@ -167,7 +167,7 @@ async def test_a_chosen_demo_ends_with_its_saving_and_a_recording_of_that_very_r
         assert verify_recorded_decision(recording).holds
         assert build_reasoning_view(recording).steps
         assert find_moved_address(f"/ops/incidents/recording-{incident}?tab=why") == f"{view.href}?tab=why"
-        with pytest.raises(UnreadableRecording, match="may not read demo incidents"):
+        with pytest.raises(UnreadableRecording, match="may not read this incident"):
             await open_as("viewer:gateway")
 
 
