@@ -134,7 +134,7 @@ def test_a_deployment_of_ecs_is_a_change_of_the_service_that_its_arn_names() -> 
         (event("ECS Task State Change", []), "detail", "not an object"),
         (event("ECS Task State Change", {}, time="2026-03-09T11:50:00Z"), "time", "future"),
         (event("ECS Task State Change", {}, time="noon"), "time", "not a time"),
-        (event("ECS Task State Change", {}, id="x" * 200), "id", "200 characters"),
+        (event("ECS Task State Change", {}, id=[]), "id", "not a string"),
         (event("ECS Task State Change", {}, account=None), "account", "not a string"),
         ([event("ECS Task State Change", {})], "body", "a list"),
         ({"Records": [{"EventSource": "aws:sns", "Sns": {}}]}, "body", "SNS notification in Lambda's event format"),

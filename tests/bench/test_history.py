@@ -21,6 +21,7 @@ from incident_commander.core.configuration.secret_key import build_database
 from incident_commander.incidents.coordination.endings import announce_endings
 from incident_commander.incidents.impact import history
 from incident_commander.server.composition import build_commander, open_worker
+from incident_commander.server.operating.remasking import encrypt_earlier_rows
 from incident_commander.web.api.guards.gate import create_in_process_transport
 from incident_commander.web.views.insights.tables import hash_row_key
 from incident_commander.web.views.pages.address import PATHS, PageAddress
@@ -108,6 +109,9 @@ def list_addresses(incident_id: str) -> Iterator[PageAddress]:
 
 async def use_store(data_dir: Path, incidents: int) -> Counter[str]:
     """Start a server, which runs each timer once, open every page, and let an alert open an incident."""
+    database = build_database(build_store_settings(data_dir))
+    async with database.keep_open():
+        await encrypt_earlier_rows(database)  # This reads every value, but only once in an installation's life.
     with count_instructions() as instructions:
         async with open_worker(build_commander(build_store_settings(data_dir))) as commander:
             commander.operations.teams = {TEAM: ["service-0", "service-1"]}

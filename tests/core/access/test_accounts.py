@@ -149,7 +149,7 @@ async def test_the_header_counts_only_from_a_trusted_proxy(tmp_path):
 async def test_the_command_manages_people(team, tmp_path):
     async def people(line, exit_code=0):
         run = (CliRunner().invoke, build_command_line(["people"]), f"people {line}")
-        result = await asyncio.to_thread(*run, env={"IC_DATA_DIR": str(tmp_path)})
+        result = await asyncio.to_thread(*run, env={"IC_DATA_DIR": str(tmp_path), "IC_ANONYMOUS": "viewer"})
         assert result.exit_code == exit_code, result.output
         return result.output
 
