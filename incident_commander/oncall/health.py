@@ -39,7 +39,7 @@ def build_notification_health_rows(
         stalled: Why notifications are not being queued or delivered, or empty if they are.
         phones: The channels whose messages Twilio does not deliver, although none may be waiting.
     """
-    if not routing.channels:
+    if not routing.channels and not routing.directory.revoked:  # A revocation can take the last channel.
         detail = "No channel is connected, so nobody is notified."
         return (
             HealthRow(name=NAME, state="off", detail=detail, link=f"{SETUP_PATH}#notifications"),

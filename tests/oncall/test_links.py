@@ -17,6 +17,7 @@ from incident_commander.web.api import ApiServices, build_api
 from ..conclusions import HOST, TITLE, UNMONITORED, WORDS, cause, conclude, diagnose, has_model_text
 from ..web.api.acting import ACTING, authenticator
 from ..web.api.operations import MockedOperations
+from ..web.api.served import on_trusted_network
 from ..web.ui import story
 from .team import team
 
@@ -35,6 +36,7 @@ async def shop(tmp_path):
             MockedOperations(made.database),
             authenticator(),
             notifications=made.notifications,
+            permission=on_trusted_network(made.database),
         )
         async with httpx.AsyncClient(
             transport=httpx.ASGITransport(build_api(services)), base_url="http://localhost"

@@ -19,6 +19,7 @@ from incident_commander.core.llm.investigation import ModelInvestigation
 from incident_commander.core.llm.opinion import ModelOpinion, build_model_opinion
 from incident_commander.core.oncall.notification import Escalation
 from incident_commander.core.oncall.responders import RESPONDER_EVENTS, ResponderRequest
+from incident_commander.core.privacy.needed_secrets import UNREADABLE_MATCHER
 from incident_commander.core.reason_codes import read_coded_reason
 from incident_commander.core.store.repositories.paging import PagingEvent
 from incident_commander.core.texts.fault_texts import format_cause_label
@@ -362,8 +363,11 @@ class PagingHistory:
         seen = cast("int", fact.payload.get("seen", fact.sequence))
         if self.setback is not None and seen < self.setback.sequence:
             return
+        silences = read_recorded_silences(fact)
+        if any(UNREADABLE_MATCHER in silence.matchers for silence in silences):
+            return  # The keys were lost, so it is not known which alerts the person saw. In doubt, they page.
         self.revived, self._is_setback_unanswered = [], False
-        self._add_acknowledgement(Acknowledgement(by, seen, fact.at, read_recorded_silences(fact), scope))
+        self._add_acknowledgement(Acknowledgement(by, seen, fact.at, silences, scope))
 
     def _withdraw(self, fact: PagingEvent) -> None:
         self.responsibility.release(fact.actor)

@@ -81,8 +81,8 @@ def _after_invitation(account: str, devices: list[str], unreachable: str) -> Cha
 
 
 def _after_revocation(people: str) -> ChannelLoss:
-    advice = "Replace them in the schedules and routes on the On call page."
+    advice = "Replace them in the schedules and routes on the On call page, so that somebody else is paged."
     return ChannelLoss(
-        f"After the revocation, pages will no longer reach {people}, and will go to the next step. {advice}",
-        f"From now on, pages no longer reach {people}, and go to the next step. {advice}",
+        f"After the revocation, pages will no longer reach {people}. {advice}",
+        f"From now on, pages no longer reach {people}. {advice}",
     )

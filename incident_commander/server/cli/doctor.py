@@ -19,6 +19,7 @@ from ..operating.saved_settings import apply_saved_model
 from ..operating.startup import read_with_essentials
 from .checks.ai import run_model_test
 from .checks.report import run_doctor_checks
+from .installed import use_running_port
 from .options import AsJson
 
 
@@ -108,7 +109,7 @@ def _check_everything(*, deliver: bool, as_json: bool) -> NoReturn:
         invalid.update(mistakes)
         return settings
 
-    settings = read_installed_settings(read)
+    settings = use_running_port(read_installed_settings(read))
     passed = _print_rows(settings, run_doctor_checks(settings, deliver=deliver), as_json=as_json)
     if invalid:
         raise BadSettings("; ".join(invalid.values()))

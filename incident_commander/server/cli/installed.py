@@ -24,6 +24,7 @@ from incident_commander.core.store import (
 from incident_commander.core.terminal.exits import exit_on_error, exit_with_message
 
 from ..operating.backup.lost_database import require_database
+from ..process import read_remembered_port
 
 
 def is_interactive() -> bool:
@@ -73,6 +74,12 @@ def _read_database_settings() -> Settings:
             raise BadSettings(mistakes)
         sys.stderr.write(f"warning: {mistakes}\n")
     return settings
+
+
+def use_running_port(settings: Settings) -> Settings:
+    """Return the settings with the port that `up` last served on, which may have been given as an option."""
+    port = None if settings.is_given("port") else read_remembered_port(settings.data_dir)
+    return settings.model_copy(update={"port": port}) if port and port != settings.port else settings
 
 
 def describe_installation(settings: Settings) -> str:

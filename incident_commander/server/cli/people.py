@@ -21,7 +21,7 @@ from incident_commander.oncall.routes.reloading import load_configured_routes
 from incident_commander.oncall.routes.routing_file import RoutingError, RoutingFile
 
 from ..operating.saved_settings import read_saved_settings
-from .installed import is_interactive, resolve_person_name, run_on_database
+from .installed import is_interactive, resolve_person_name, run_on_database, use_running_port
 from .options import By
 
 Name = Annotated[str, typer.Argument(help="The person's name or email address.")]
@@ -55,7 +55,7 @@ def invite(name: Name, roles: Roles, by: By = "", yes: Yes = False, reset: Reset
             raise BadAccount(f"{error} with --reset.") from None
 
     loss = _confirmed_loss(name, "invite", yes=yes) if reset else ChannelLoss()
-    typer.echo(build_account_url(read_installed_settings(), _run(create_invitation)))
+    typer.echo(build_account_url(use_running_port(read_installed_settings()), _run(create_invitation)))
     _warn(loss.after)
     _warn(warn_of_local_link(read_installed_settings()))
     _warn(warn_of_limited_roles(read_installed_settings(), roles))

@@ -11,8 +11,7 @@ from incident_commander.core.access.sign_in_links import create_sign_in_code
 from incident_commander.core.configuration.installed import read_installed_settings
 from incident_commander.core.terminal.exits import exit_with_message
 
-from ..process import read_remembered_port
-from .installed import run_on_database
+from .installed import run_on_database, use_running_port
 
 Name = Annotated[str, typer.Argument(help="The name that the ledger records. [default: your user name]")]
 
@@ -25,9 +24,7 @@ def sign_in(name: Name = "") -> None:
         )
     except Unauthenticated as error:
         exit_with_message(f"{error}; {error.remedy}")
-    settings = read_installed_settings()
-    port = read_remembered_port(settings.data_dir) or settings.port
-    typer.echo(build_sign_in_url(settings.model_copy(update={"port": port}), code))
+    typer.echo(build_sign_in_url(use_running_port(read_installed_settings()), code))
 
 
 def find_user_name() -> str:

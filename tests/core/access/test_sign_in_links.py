@@ -56,3 +56,6 @@ async def test_the_command_prints_a_link_to_the_port_that_the_server_uses(tmp_pa
 
         assert address == "http://127.0.0.1:9123/ops/account"
         assert await name_of((await follow(team, code))[0]) == "Ana"
+        invite = ["people", "invite", "Ben", "viewer"]
+        invited = await asyncio.to_thread(run_command, invite, {"IC_DATA_DIR": str(tmp_path)}, tmp_path)
+        assert invited.stdout.startswith(f"{address}#invitation=")

@@ -3,9 +3,12 @@
 from datetime import timedelta
 
 import pytest
+from cryptography.fernet import Fernet
 
 from incident_commander.core.alert import DECLARED_SOURCE
 from incident_commander.core.oncall.slack_names import format_slack_name
+from incident_commander.core.privacy.encrypted_fields import decrypt_fields
+from incident_commander.core.store.repositories import paging
 from incident_commander.incidents.people import edits
 from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.people.requests import SnoozeAsked
@@ -166,6 +169,19 @@ async def test_the_holder_hears_of_a_merged_alert_and_of_one_whose_silence_ends(
     assert "Disk" not in last_message(shop, "ana").body
     assert await shop.wait(540) == new_alert("ana")
     assert "Disk" in last_message(shop, "ana").subject
+
+
+async def test_an_acknowledgement_does_not_cover_a_silenced_alert_after_the_keys_are_lost(shop, monkeypatch):
+    await shop.silence(10, matchers=('alertname="Disk"',))
+    await shop.fire("Errors", "high")
+    await shop.fire("Disk")
+    await shop.acknowledge("Errors")
+    assert "ana: CRITICAL, now worse, needs you" in await shop.wait(610)
+    other_key = Fernet(Fernet.generate_key())
+    monkeypatch.setattr(paging, "decrypt_fields", lambda stored, _: decrypt_fields(stored, other_key))
+    shop.start()
+    assert any(message.startswith("ben: CRITICAL") for message in await shop.wait(310))
+    assert (await shop.incident("Disk")).taken_by == ""
 
 
 @pytest.mark.parametrize("how", ["snooze", "silence"])

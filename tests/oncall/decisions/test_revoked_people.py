@@ -113,3 +113,11 @@ async def test_signed_links_end_for_good(tmp_path):
             with pytest.raises(BadLink):
                 links.colleague("away", cover, people, shop.now)
         assert links.person("inc-1", create_tokens()[0], people, shop.now) == "ana"
+
+
+async def test_health_is_down_when_a_revocation_takes_the_last_channel(tmp_path):
+    only_ana = 'people.ana.notify = "json://127.0.0.1:1/ana"\n'
+    async with team(tmp_path, 'routes = [{ notify = "ana" }]', people=only_ana) as shop:
+        await revoke(shop, "ana")
+        row, *_ = await shop.notifications.state()
+        assert (row.state, "nobody on route 1 has a working channel" in row.detail) == ("down", True)

@@ -13,8 +13,8 @@ from incident_commander.oncall.duty.subscriptions import has_calendar_links
 from incident_commander.oncall.routes.stored import SAVED_ROUTES
 
 
-async def list_access(database: Database) -> list[str]:
-    """Return a line for each account, token and other secret that works in this database."""
+async def list_access(database: Database, *, has_new_keys: bool) -> list[str]:
+    """Return a line for each account, token and other secret that works again. New keys change the alert secret."""
     lines: list[str] = []
     async with database.read() as unit:
         with_channels = await load_encrypted_channels(unit.values)
@@ -24,7 +24,7 @@ async def list_access(database: Database) -> list[str]:
                 lines += _describe_account(account, credentials, has_channels=account.name.lower() in with_channels)
         if sessions := await unit.accounts.credentials("", database.now()):
             lines.append(f"{format_count(len(sessions), 'session')} without an account, such as the operator token's")
-        lines += _describe_senders(await unit.values.get(ALERT_SECRET) or SavedAlertSecret())
+        lines += _describe_senders(await unit.values.get(ALERT_SECRET) or SavedAlertSecret(), has_new_keys)
         lines += (f'the integration URL "{url.name}"' for url in (await load_integrations(unit)).values())
         if await unit.values.has(SAVED_ROUTES):
             lines.append("the people and channels in the saved on-call routes, which get pages")
@@ -33,8 +33,8 @@ async def list_access(database: Database) -> list[str]:
     return lines
 
 
-def _describe_senders(secret: SavedAlertSecret) -> Iterator[str]:
-    if secret.seed:
+def _describe_senders(secret: SavedAlertSecret, has_new_keys: bool) -> Iterator[str]:
+    if secret.seed and not has_new_keys:
         yield "the alert secret of Setup"
     if secret.access != "secret":
         yield "senders without a secret, who may start alerts"

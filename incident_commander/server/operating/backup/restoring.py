@@ -131,6 +131,7 @@ def _restore(settings: Settings, backup: UnpackedBackup, keys: ChosenKeys, by: s
 
 async def _finish(database: Database, restore: LastRestore, by: str) -> tuple[LedgerReport, bool, list[str]]:
     """Verify the draft, record the restore in it if its ledger accepts events, and list its access."""
+    has_new_keys = restore.to_enter_again is not None
     async with database.keep_open():
         try:
             if restore.to_enter_again is not None:
@@ -138,8 +139,8 @@ async def _finish(database: Database, restore: LastRestore, by: str) -> tuple[Le
             report = await verify_whole_ledger(database)
             await record_restore(database, restore, by)
         except LedgerBroken:
-            return await verify_whole_ledger(database), False, await list_access(database)
-        return report, True, await list_access(database)
+            return await verify_whole_ledger(database), False, await list_access(database, has_new_keys=has_new_keys)
+        return report, True, await list_access(database, has_new_keys=has_new_keys)
 
 
 async def _record_new_key(database: Database, by: str) -> None:
