@@ -113,6 +113,4 @@ def test_doctor_and_a_starting_worker_say_when_strangers_can_send_alerts(
     monkeypatch.setattr("incident_commander.server.cli.worker.configure_logs", lambda _: None)
     command("worker", IC_OPERATOR_TOKEN="too short to start", **settings)
     assert ("alert intake is open" in caplog.text) == (state == "degraded")
-    can_strangers_read = state != "off"
-    assert [row["state"] == "degraded" for row in rows if row["name"] == "sign-in"] == [can_strangers_read]
-    assert ("can read incidents" in caplog.text) == can_strangers_read
+    assert ["real incidents need a sign-in" in row["detail"] for row in rows if row["name"] == "sign-in"] == [True]

@@ -316,7 +316,7 @@ async def test_health_reports_the_files_that_the_next_start_needs():
     write("key", "k" * 40)
     async with server(secret_key=f"file:{os.getcwd()}/key") as serving:
         for name, file, text, said in (
-            ("settings", ".env", "IC_ANONYMOUS=nobody", "IC_ANONYMOUS is 'nobody'"),
+            ("settings", ".env", "IC_BROWSER_EDITING=nobody", "IC_BROWSER_EDITING is 'nobody'"),
             ("secret key", "key", "x" * 40, "another key"),
             ("operator token", "data/keys/operator-token.json", "{", "valid token hash"),
         ):

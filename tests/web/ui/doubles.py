@@ -42,7 +42,7 @@ class ToldOperations(MockedOperations):
     async def bar(self, within=None) -> OpsView:
         return OpsView(needs_you=1)
 
-    async def dashboard(self, within=None, *, is_signed_in=False) -> OpsView:
+    async def dashboard(self, within=None, *, is_signed_in=False, sees_demos=False) -> OpsView:
         self.dashboard_reads += 1
         return OpsView(cards=build_agent_cards(()))
 

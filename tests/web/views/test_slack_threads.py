@@ -120,7 +120,7 @@ async def test_without_a_list_of_approvers_a_guest_learns_only_how_to_link_an_ac
 async def test_a_models_answer_updates_one_reply_as_plain_text_and_holds_up_no_escalation(tmp_path, theirs):
     hostile, release = "<!channel> see <https://evil.example|this> & *run* it", threading.Event()
     with model_server(lambda sent: release.wait(60) and statements((hostile, ALERT))) as model:
-        async with app(tmp_path, theirs, **model.settings) as team:
+        async with app(tmp_path, theirs, ai_text_in_messages=True, **model.settings) as team:
             await team.commander.asking.look()
             await send(team, mention(f"why is {await team.incident('orders')} a &lt;b&gt;?", "1.1"))
             async with run_background_jobs(team.commander.slack_threads.run):
