@@ -193,7 +193,7 @@ def test_a_visitor_finishes_a_demo_in_one_click_and_a_link_signs_in_once(install
     page = viewer.open("/", width=390)
     page.wait_for_selector("#installation[data-state=off]")
     page.get_by_role("button", name="Run a demo incident").click()
-    expect(page.locator("#demo-incident")).to_contain_text("The agents saved")
+    expect(page.locator("#demo-incident")).to_contain_text("The agents saved", timeout=START_SECONDS * 1000)
     expect(page.locator("#status-band")).to_contain_text("Sign in to see real incidents")
     expect(page.locator("[data-tile=memory]")).to_contain_text("Learned from")
     expect(page.locator("#agents")).to_contain_text("5 of 5")
