@@ -9,6 +9,8 @@ from ..store import Database, Unit
 from ..store.encrypted import EncryptedKey, EncryptedValues, Unreadable
 from .token import hash_token
 
+PREFIX = "refresh token:"
+
 log = logging.getLogger(__name__)
 
 
@@ -34,4 +36,4 @@ async def store_refresh_token(database: Database, unit: Unit, name: str, token: 
 
 
 def _build_key(name: str) -> EncryptedKey[RefreshToken]:
-    return EncryptedKey(f"refresh token:{hash_token(name.lower())}", RefreshToken)
+    return EncryptedKey(f"{PREFIX}{hash_token(name.lower())}", RefreshToken)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from cryptography.exceptions import InvalidSignature
 from cryptography.fernet import Fernet
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 
 from ..files.private_files import write_file_once
 
@@ -94,10 +94,15 @@ class LedgerKey:
         """Return whether `signature` is this key's signature of the message, in canonical base64."""
         if (message, signature) == self._last_signed:  # each transaction checks what the one before it signed
             return True
-        try:
-            raw = b64decode(signature, validate=True)
-            self._public.verify(raw, message)
-        except InvalidSignature, Base64Error, ValueError:
-            return False
-        # Base64 has unused bits at its end; a signature that differs only there was edited as well.
-        return b64encode(raw).decode("ascii") == signature
+        return is_valid_signature(self._public, message, signature)
+
+
+def is_valid_signature(public_key: Ed25519PublicKey, message: bytes, signature: str) -> bool:
+    """Return whether `signature` is a key's signature of the message, in canonical base64."""
+    try:
+        raw = b64decode(signature, validate=True)
+        public_key.verify(raw, message)
+    except InvalidSignature, Base64Error, ValueError:
+        return False
+    # Base64 has unused bits at its end; a signature that differs only there was edited as well.
+    return b64encode(raw).decode("ascii") == signature

@@ -6,12 +6,12 @@ from ..encrypted import EncryptedValues, Unreadable
 from ..keys import AnyText, ValueKey
 from ..values import Values
 
-_CHANNELS = ValueKey("saved/personal channels", dict[str, AnyText])
+SAVED_CHANNELS = ValueKey("saved/personal channels", dict[str, AnyText])
 
 
 async def load_encrypted_channels(values: Values) -> dict[str, str]:
     """Return the encrypted channels of each account that has any, by the account's name in lower case."""
-    return await values.get(_CHANNELS) or {}
+    return await values.get(SAVED_CHANNELS) or {}
 
 
 async def expire_devices(values: Values, secrets: EncryptedValues, account: str, reason: str) -> None:
@@ -31,6 +31,6 @@ async def put_encrypted_channels(values: Values, account: str, encrypted: str | 
     """Replace an account's channels, or remove them if `encrypted` is None."""
     stored = await load_encrypted_channels(values)
     if encrypted is not None:
-        await values.put(_CHANNELS, {**stored, account.lower(): encrypted})
+        await values.put(SAVED_CHANNELS, {**stored, account.lower(): encrypted})
     elif stored.pop(account.lower(), None) is not None:
-        await values.put(_CHANNELS, stored)
+        await values.put(SAVED_CHANNELS, stored)

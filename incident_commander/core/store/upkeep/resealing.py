@@ -3,14 +3,11 @@
 No event is changed. Each gets a second seal beside it, so that any change after the restore is detected.
 """
 
-from base64 import b64decode
-
-from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from sqlalchemy import Connection, delete, insert, select, update
 
 from ..chain import SignedHead, build_head_message, build_seal_message
-from ..ledger_key import LedgerKey
+from ..ledger_key import LedgerKey, is_valid_signature
 from ..ledger_verification import SECOND_SEAL_PREFIX, SIGNED_HEAD
 from ..tables import EventRow
 
@@ -48,9 +45,8 @@ def add_second_seals(connection: Connection, key: LedgerKey, lost_public_key: st
 
 
 def _has_signed(public_key: str, head: SignedHead) -> bool:
-    message = build_head_message(head.events, head.last_hash)
     try:
-        Ed25519PublicKey.from_public_bytes(bytes.fromhex(public_key)).verify(b64decode(head.signature), message)
-    except InvalidSignature, ValueError:
+        key = Ed25519PublicKey.from_public_bytes(bytes.fromhex(public_key))
+    except ValueError:  # The backup's manifest is damaged.
         return False
-    return True
+    return is_valid_signature(key, build_head_message(head.events, head.last_hash), head.signature)

@@ -6,7 +6,10 @@ from collections.abc import Iterator
 from sqlalchemy import Connection, delete, select
 
 from incident_commander.core.access.alert_secret import ALERT_SECRET
+from incident_commander.core.access.refresh_tokens import PREFIX as REFRESH_TOKENS
+from incident_commander.core.privacy import encrypted_fields
 from incident_commander.core.store.masked_values import PREFIX as MASKED_VALUES
+from incident_commander.core.store.repositories.personal_channels import SAVED_CHANNELS
 from incident_commander.core.store.tables import ValueRow
 from incident_commander.core.texts.wording import join_with_and
 
@@ -14,9 +17,7 @@ _TABLES = ValueRow.metadata.tables
 _VALUES = _TABLES["named_values"]
 _CIPHERTEXT = '{"encrypted":"gAAAAA'
 """How a value begins that is encrypted as a whole. A Fernet token always begins with these letters."""
-_ENCRYPTED_FIELDS = '"$encrypted":'
-_PERSONAL_CHANNELS = "saved/personal channels"
-_REFRESH_TOKENS = "refresh token:"
+_ENCRYPTED_FIELDS = f'"{encrypted_fields.FIELD}":'
 _TITLES = {
     "saved/routes": "The on-call routes, with their schedules, people and channels.",
     "saved/notifications": "The notification channels of Setup.",
@@ -29,9 +30,9 @@ _TITLES = {
     "saved/services": "The corrections to the services.",
     "on-call subscriptions": "The calendar links. Everybody must subscribe again.",
 }
-_NOT_ENTERED = (MASKED_VALUES, "last good/", "saved/push key", "saved/secret references", _REFRESH_TOKENS)
+_NOT_ENTERED = (MASKED_VALUES, "last good/", "saved/push key", "saved/secret references", REFRESH_TOKENS)
 """The prefixes of encrypted values that the server creates again by itself."""
-_USELESS = (_PERSONAL_CHANNELS, "last import", "ledger/checkpoint", "saved/routes revision")
+_USELESS = (SAVED_CHANNELS.name, "last import", "ledger/checkpoint", "saved/routes revision")
 """The values that are not encrypted as a whole, but that mean nothing without the key."""
 
 
@@ -58,9 +59,9 @@ def _describe_dependent_values(connection: Connection) -> Iterator[str]:
 
     if ALERT_SECRET.parse(read(ALERT_SECRET.name)).seed:
         yield "The alert secret has changed. Copy the new one from Setup to each sender, or its alerts are refused."
-    if people := sorted(json.loads(read(_PERSONAL_CHANNELS))):
+    if people := sorted(json.loads(read(SAVED_CHANNELS.name))):
         yield f"The phone numbers, addresses and push devices of {join_with_and(people)}."
-    if connection.scalar(select(_VALUES.c.name).where(_VALUES.c.name.startswith(_REFRESH_TOKENS)).limit(1)):
+    if connection.scalar(select(_VALUES.c.name).where(_VALUES.c.name.startswith(REFRESH_TOKENS)).limit(1)):
         yield "The refresh tokens of single sign-on. Its users must sign in again within a day to keep their access."
     if _ENCRYPTED_FIELDS in read("imported heartbeats"):
         yield "The secrets in the descriptions of imported heartbeats."
