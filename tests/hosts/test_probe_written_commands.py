@@ -83,7 +83,7 @@ setsid sleep 77 &"""
     assert host.read(FALLBACK_LOG).endswith('WRITTEN="The command has run."\n')
     assert FALLBACK_LOG not in [log.name for log in report_of(host).logs]
 
-    host.run("kill $(cat /run/shop.pid) $(pgrep -u app)")
+    host.run("kill $(pgrep -u app)")
     wait_until(lambda: not host.run("pgrep -u app -r S,R", check=False))
     assert list_limits(host) == [limits]
 
