@@ -4,6 +4,7 @@ import multiprocessing
 import os
 import runpy
 import sys
+from contextlib import nullcontext
 from multiprocessing import forkserver
 from pathlib import Path
 from subprocess import CompletedProcess
@@ -12,6 +13,7 @@ from tempfile import TemporaryDirectory
 from incident_commander.incidents import workers
 
 from .running import REPOSITORY, ProcessGroup, free_port, wait_until
+from .terminal import recorded_terminal
 
 
 def use_fork_server() -> None:
@@ -36,19 +38,20 @@ class ForkedGroup(ProcessGroup):
         self._process = _Forked(self.command, env, cwd, log, log)
 
 
-def run_command(arguments, env, cwd) -> CompletedProcess[str]:
-    """Like `subprocess.run` of `incident-commander`, with captured text."""
+def run_command(arguments, env, cwd, terminal=False) -> CompletedProcess[str]:
+    """Like `subprocess.run` of `incident-commander`, with captured text. Its standard output can be a terminal."""
     if "up" in arguments:  # It binds its port briefly even if it then refuses to start.
         env = {"IC_PORT": str(free_port()), **env}
     with TemporaryDirectory() as folder:
-        streams = Path(folder, "stdout"), Path(folder, "stderr")
-        process = _Forked(["incident_commander", *map(str, arguments)], env, cwd, *streams).process
-        try:
-            process.join(300)
-            assert process.exitcode is not None, f"{arguments} did not end"
-        finally:
-            process.kill()
-        return CompletedProcess(arguments, process.exitcode, *(stream.read_text() for stream in streams))
+        stdout, stderr = Path(folder, "stdout"), Path(folder, "stderr")
+        with recorded_terminal(stdout) if terminal else nullcontext(stdout) as output:
+            process = _Forked(["incident_commander", *map(str, arguments)], env, cwd, output, stderr).process
+            try:
+                process.join(300)
+                assert process.exitcode is not None, f"{arguments} did not end"
+            finally:
+                process.kill()
+        return CompletedProcess(arguments, process.exitcode, stdout.read_text(), stderr.read_text())
 
 
 class _Forked:
@@ -72,6 +75,8 @@ def _main(command, env, cwd, fork_server, *streams):
     _fork_workers_from(*fork_server)
     for number, stream in enumerate(streams, 1):
         os.dup2(os.open(stream, os.O_WRONLY | os.O_CREAT | os.O_APPEND), number)
+    if os.isatty(1):  # The inherited object would try to seek, as in a file.
+        sys.stdout = os.fdopen(1, "w", closefd=False)
     os.environ.clear()
     os.environ.update(env)
     os.chdir(cwd)

@@ -200,7 +200,8 @@ def test_a_visitor_finishes_a_demo_in_one_click_and_a_link_signs_in_once(install
     page.get_by_role("link", name="HighErrorRatio on gateway").first.click()
     expect(page.locator("main")).to_contain_text("Confirmed: the connection pool")
 
-    link = run_command(["sign-in", "Ana"], {"IC_DATA_DIR": str(installation.data)}, tmp_path).stdout.strip()
+    env = {"IC_DATA_DIR": str(installation.data)}
+    link = run_command(["sign-in", "Ana"], env, tmp_path, terminal=True).stdout.strip()
     path = "/ops/account#" + link.partition("#")[2]
     page = viewer.open(path)
     expect(page.locator("#status-band")).to_contain_text("No urgent incidents")

@@ -1,6 +1,7 @@
 """`incident-commander sign-in`: prints a link that signs a browser in as an admin."""
 
 import getpass
+import sys
 from typing import Annotated
 
 import typer
@@ -18,6 +19,11 @@ Name = Annotated[str, typer.Argument(help="The name that the ledger records. [de
 
 def sign_in(name: Name = "") -> None:
     """Print a link that signs you in as an admin. It works once, for 15 minutes."""
+    if not sys.stdout.isatty():
+        exit_with_message(
+            "The link is printed only to a terminal, so that no log or file stores it. Run this command in a terminal. "
+            "With `docker exec` or `kubectl exec`, add `-it`, and with `ssh`, add `-t`."
+        )
     try:
         code = run_on_database(
             "no link was created", lambda database: create_sign_in_code(database, name or find_user_name())

@@ -48,14 +48,18 @@ async def test_a_new_operator_token_ends_the_session_of_a_link(tmp_path):
             assert await name_of(browser) == ""
 
 
-async def test_the_command_prints_a_link_to_the_port_that_the_server_uses(tmp_path, processes):
+async def test_the_command_prints_a_link_to_the_servers_port_and_only_to_a_terminal(tmp_path, processes):
     async with team_in(tmp_path) as team:
         remember_port(tmp_path, 9123)
-        printed = await asyncio.to_thread(run_command, ["sign-in", "Ana"], {"IC_DATA_DIR": str(tmp_path)}, tmp_path)
+        env = {"IC_DATA_DIR": str(tmp_path)}
+        logged = await asyncio.to_thread(run_command, ["sign-in", "Ana"], env, tmp_path)
+        assert (logged.returncode, logged.stdout) == (2, "")
+        assert "only to a terminal" in logged.stderr
+        printed = await asyncio.to_thread(run_command, ["sign-in", "Ana"], env, tmp_path, terminal=True)
         address, _, code = printed.stdout.strip().partition("#sign-in=")
 
         assert address == "http://127.0.0.1:9123/ops/account"
         assert await name_of((await follow(team, code))[0]) == "Ana"
         invite = ["people", "invite", "Ben", "viewer"]
-        invited = await asyncio.to_thread(run_command, invite, {"IC_DATA_DIR": str(tmp_path)}, tmp_path)
+        invited = await asyncio.to_thread(run_command, invite, env, tmp_path)
         assert invited.stdout.startswith(f"{address}#invitation=")
