@@ -105,5 +105,6 @@ def test_a_real_server_refuses_every_shape_in_little_memory_and_accepts_20_000_a
     with product_served() as product:
         for shape in list(SHAPES)[:-1]:
             cost = measure_large_body(product, shape)
-            assert (cost.statuses, cost.peak_memory_mb < 500) == ((413,), True), (shape, cost)
+            assert cost.statuses == (413,), (shape, cost)
+            assert cost.peak_memory_mb - cost.memory_before_mb < 64, (shape, cost)  # less than the body's size
         assert measure_large_body(product, "valid alerts").statuses == (200,)
