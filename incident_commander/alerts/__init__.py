@@ -1,6 +1,6 @@
 """Reads alerts from requests and queues, and groups them into incidents."""
 
-from .grouping.placement import AlertOutcome
+from .grouping.outcome import AlertOutcome
 from .grouping.regrouping import CannotRegroup, merge_into_incident, move_to_incident, split_off_incident
 from .intake import Intake, IntakeResult, Overloaded
 from .parsing.bad_alert import BadAlert, Parsed, TooManyAlerts, format_rejected_value

@@ -10,7 +10,7 @@ from incident_commander.core.alert import SEVERITIES, Alert, Severity
 from incident_commander.core.base import Fingerprint, RunId
 
 from .grouping.events import GroupingContext
-from .grouping.placement import AlertOutcome
+from .grouping.outcome import AlertOutcome
 
 
 @dataclass(slots=True, eq=False)

@@ -16,7 +16,8 @@ from incident_commander.core.store import Database, Unit, is_unavailable
 from .backlog import Backlog, BacklogRequest, QueuedAlert
 from .grouping.events import GroupingContext
 from .grouping.matching import RuleMatches
-from .grouping.placement import AlertOutcome, AlertPlacement
+from .grouping.outcome import AlertOutcome
+from .grouping.placement import AlertPlacement
 from .grouping.regrouping import split_left_over
 from .grouping.relations import GroupingSubject
 

@@ -33,7 +33,8 @@ from .alarms.holds import AlarmHolds
 from .expiry import add_expiry
 from .group_commit import GroupCommit
 from .grouping.events import GroupingContext
-from .grouping.placement import AlertOutcome, AlertPlacement, find_firing_alert
+from .grouping.outcome import AlertOutcome
+from .grouping.placement import AlertPlacement, find_firing_alert
 from .grouping.regrouping import split_left_over
 from .grouping.upkeep import report_alarms_without_contributors, report_stopped_heartbeats, tidy_grouping_keys
 

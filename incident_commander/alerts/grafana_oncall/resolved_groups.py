@@ -13,7 +13,8 @@ from collections.abc import Sequence
 from incident_commander.core.alert import Alert
 from incident_commander.core.store import StoredAlert
 
-from ..grouping.placement import AlertOutcome, AlertPlacement
+from ..grouping.outcome import AlertOutcome
+from ..grouping.placement import AlertPlacement
 from ..grouping.regrouping import split_left_over
 from ..intake import Intake
 from ..naming.identity import identify_from_labels

@@ -6,12 +6,10 @@ The alert opens, joins or updates an incident, or is marked as resolved.
 import secrets
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
-from datetime import datetime, timedelta
-from typing import Literal
+from datetime import timedelta
 
-from incident_commander.core.alarm import AlarmReport
 from incident_commander.core.alert import FORMER_SERVICE, SEVERITIES, Alert, AlertSource, is_mere_warning, is_worse
-from incident_commander.core.base import Fingerprint, IncidentId, JsonObject, Value
+from incident_commander.core.base import Fingerprint, IncidentId, JsonObject
 from incident_commander.core.fixes.self_test import SELF_TEST_NAME, SELF_TEST_TITLE, SelfTest
 from incident_commander.core.incident import ACKNOWLEDGER, SILENCE_AFTER_CLOSE, Incident
 from incident_commander.core.oncall.notification import IncidentEscalations
@@ -19,9 +17,7 @@ from incident_commander.core.reason_codes import ReasonCode
 from incident_commander.core.store import EndpointReport, StoredAlert, Unit
 from incident_commander.core.store.drills import LATEST_SELF_TEST
 
-from ..alarms.contributors import list_firing_contributors, note_alarm_end, wait_for_contributors
 from ..alarms.holds import AlarmHolds
-from ..alarms.identity import get_report_time, is_new_firing
 from ..declared import may_reopen
 from ..grafana_oncall.unmatched import GROUP_BY_REMEDY, count_resolution
 from ..heartbeats import classify_control_alert, is_trial, take_heartbeat
@@ -29,11 +25,13 @@ from ..naming.known_names import keep_stored_service_name, remove_replaced_servi
 from ..parsing.labels import compute_family_fingerprint, compute_fingerprint, compute_legacy_fingerprint
 from ..senders import identify_alert_sender, identify_resolving_sender
 from ..words.severity import has_assumed_severity
+from .alarm_placement import AlarmPlacement
 from .correlation import COMES_AND_GOES, COMES_AND_GOES_WITHIN, IncidentMatch, format_time_gap
 from .events import AlertEvents, GroupingContext
 from .late_alerts import add_backlog_wait
 from .matching import Grouping, RuleMatches, identify_alert_subject
 from .merging import explain_outdated_alert, merge_with_stored_alert
+from .outcome import AlertOutcome
 from .recognition import (
     find_other_resolved_alerts,
     find_resolved_integration_alerts,
@@ -56,32 +54,9 @@ TRIAL_LASTS = timedelta(minutes=5)
 """How long a test alert fires."""
 
 
-class AlertOutcome(Value):
-    """The result of processing one alert.
-
-    Attributes:
-        became: `opened` if the alert opened an incident, `grouped` if it joined one, `resent` if it was already firing,
-            and `resolved` if it ended. `recorded` means that the alert was only stored, as happens with a late message
-            or the resolution of an unknown alert. `failed` means that it could not be stored, which does not affect the
-            other alerts of the request. `refused` means that its sender is not known, and may only start alerts.
-        reason: A readable explanation of the result.
-        reopened: Whether the alert reopened its incident.
-    """
-
-    fingerprint: Fingerprint
-    incident_id: IncidentId | None
-    became: Literal["opened", "grouped", "resent", "resolved", "recorded", "failed", "refused"]
-    reason: str
-    reopened: bool = False
-
-
 _SAME_ALERT = "The same alert fired again."
 _NOW_VERIFIED = "A known sender has now reported this alert, so it continues in another incident."
 _BEGAN_AGAIN = "This alert is firing again. Its earlier resolution was refused, because the sender was not known."
-_WAITS_FOR_CONTRIBUTORS = "This alarm watches several time series. It becomes an alert only if none of them reports."
-_END_WAS_MISSED = "The alarm started firing again, so it had ended in between, although that was not reported."
-_ALARM_WAS_DELETED = "The alarm was deleted, which does not show that the problem is over."
-_ALARM_LACKS_DATA = "The alarm has insufficient data, which does not show that the problem is over."
 
 
 class AlertPlacement:
@@ -91,7 +66,6 @@ class AlertPlacement:
         self._unit = unit
         self._context = context
         self._events = AlertEvents(unit, context)
-        self._holds = AlarmHolds(unit, context.now)
         self._grouping = Grouping(unit, context.run, context.traits, context.paths, matches)
 
     def read(self, sent: Alert) -> GroupingSubject:
@@ -123,85 +97,21 @@ class AlertPlacement:
         if alert.is_unverified:
             return await self._take_unverified(new, known)
         if alert.alarm is not None:
-            await self._holds.follow_suppressor(alert, alert.alarm)
+            await AlarmHolds(self._unit, self._context.now).follow_suppressor(alert, alert.alarm)
         if (kind := classify_control_alert(alert)) and not any(stored.incident_id for stored in known):
             stopped = await take_heartbeat(self._unit, alert, self._context.now) if kind == "heartbeat" else None
             return await self.place(stored) if (stored := stopped) else await self._record_only(alert, known)
-        return await self._apply_status(replace(new, alert=add_backlog_wait(alert, known, self._context.now)), known)
-
-    async def _apply_status(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
-        alert, is_firing = new.alert, new.alert.status == "firing"
-        if (report := alert.alarm) is not None:
-            return await (self._fire_alarm(new, report, known) if is_firing else self._end_alarm(alert, report, known))
-        return await (self._fires(new, known) if is_firing else self._resolves(alert, known))
-
-    async def _fire_alarm(
-        self, new: GroupingSubject, report: AlarmReport, known: Sequence[StoredAlert]
-    ) -> AlertOutcome:
-        """Process a firing CloudWatch alarm, which may be held back or may wait for its contributors."""
-        alert = new.alert
-        firing = next((stored for stored in known if stored.alert.status == "firing" and stored.incident_id), None)
-        if firing is not None and is_new_firing(firing.alert, alert):
-            # An acknowledgement of the earlier failure must not cover this one.
-            await self._expire_alarm(firing, alert, _END_WAS_MISSED, await self._find_hold_end(firing.alert, report))
-            firing, known = None, await self._unit.alerts.list_latest_copies(alert.fingerprint)
-        await self._holds.take_firing(alert, report, is_repeated=firing is not None)
-        may_wait = firing is None and report.has_contributors and not alert.contributor_of
-        if may_wait and await wait_for_contributors(self._unit, alert, self._context.now):
-            reason = _WAITS_FOR_CONTRIBUTORS
-            return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
-        return await self._fires(new, known)
-
-    async def _end_alarm(self, ending: Alert, report: AlarmReport, known: Sequence[StoredAlert]) -> AlertOutcome:
-        """End a CloudWatch alarm with its contributors and its holds, or end one contributor."""
-        outcomes = [await self._end_alarm_copy(ending, report, known)]
-        await note_alarm_end(self._unit, ending, self._context.now)
-        if ending.contributor_of:
-            return outcomes[0]
-        holds, ended_at = await self._holds.list_of_alarm(report.identity), get_report_time(ending)
-        # The event of an alarm that has no data does not always show that the alarm has contributors.
-        may_have_contributors = report.has_contributors or ending.status == "expired"
-        for stored in await list_firing_contributors(self._unit, report.fingerprint) if may_have_contributors else ():
-            if get_report_time(stored.alert) <= ended_at:
-                own = ending.updated({"fingerprint": stored.alert.fingerprint, "labels": {}})
-                outcomes.append(await self._end_alarm_copy(own, report, [stored]))
-        await self._holds.end(*(hold for hold in holds if hold.reported_at <= ended_at))
-        outcome = next((outcome for outcome in outcomes if outcome.became == "resolved"), outcomes[0])
-        return outcome.updated({"fingerprint": ending.fingerprint})
-
-    async def _end_alarm_copy(self, ending: Alert, report: AlarmReport, known: Sequence[StoredAlert]) -> AlertOutcome:
-        firing = next((stored for stored in known if stored.alert.status == "firing"), None)
-        if firing is None:
-            return await self._is_over(ending, known)
-        held_until = await self._find_hold_end(firing.alert, report)
-        if ending.status == "expired":
-            reason = _ALARM_WAS_DELETED if report.is_deleted else _ALARM_LACKS_DATA
-            await self._expire_alarm(firing, ending, reason, held_until, "never_resolved")
-            return AlertOutcome(
-                fingerprint=ending.fingerprint, incident_id=firing.incident_id, became="resolved", reason=reason
-            )
-        if not ending.labels:
-            told = {"status", "ends_at", "source", "received_at", "said_at"}
-            ending = firing.alert.updated(ending.model_dump(include=told))
-        return await self._is_over(ending.updated({"waits_until": held_until}), known)
-
-    async def _expire_alarm(
-        self, firing: StoredAlert, news: Alert, reason: str, held_until: datetime | None, code: ReasonCode = ""
-    ) -> None:
-        at, waits_until = get_report_time(news), held_until or firing.alert.waits_until
-        ended = firing.alert.updated({"ends_at": at, "said_at": at, "waits_until": waits_until})
-        await self.end(replace(firing, alert=ended), reason, code)
-
-    async def _find_hold_end(self, alert: Alert, report: AlarmReport) -> datetime | None:
-        hold = await self._holds.find_of_alert(alert, report)
-        return hold.ends_at if hold else None
+        new = replace(new, alert=add_backlog_wait(alert, known, self._context.now))
+        if alert.alarm is not None:
+            return await AlarmPlacement(self._unit, self._context.now, self).take(new, alert.alarm, known)
+        return await (self.take_firing(new, known) if alert.status == "firing" else self._resolves(new.alert, known))
 
     async def _take_unverified(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
         """Process an alert whose sender may only start alerts. A heartbeat would keep another alert from starting."""
         alert = new.alert.updated({"said_at": None})  # It would make the messages of known senders look outdated.
         kind = None if any(stored.incident_id for stored in known) else classify_control_alert(alert)
         if alert.status == "firing" and kind is None:
-            return await self._fires(replace(new, alert=alert), known)
+            return await self.take_firing(replace(new, alert=alert), known)
         if alert.status == "firing" and kind == "silent":
             return await self._record_only(alert, known)
         recognition = alert.as_sent.recognition
@@ -223,7 +133,7 @@ class AlertPlacement:
             reason = "This message is from the self-test's alarm, but it does not belong to a running self-test."
             return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
         if alert.status != "firing":
-            return await self._is_over(alert, known)
+            return await self.take_end(alert, known)
         new, incident = replace(new, alert=alert), await self._unit.incidents.find(test.id)
         if incident is None:
             return await self._open(new, "This is the alarm of the self-test.", test=test)
@@ -238,7 +148,7 @@ class AlertPlacement:
             identify_alert_subject(alert, self._context.paths),
             await self._unit.alerts.list_latest_copies(alert.fingerprint),
         )
-        return await (self._fires(new, known) if alert.status == "firing" else self._is_over(new.alert, known))
+        return await (self.take_firing(new, known) if alert.status == "firing" else self.take_end(new.alert, known))
 
     async def _recognise(self, alert: Alert) -> tuple[Alert, Sequence[StoredAlert]]:
         """Return an alert with the fingerprint under which it is stored, and its stored copies."""
@@ -344,7 +254,8 @@ class AlertPlacement:
             }
         )
 
-    async def _fires(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
+    async def take_firing(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
+        """Continue a firing alert in its incident, or else let it join or open one. `known` has its stored copies."""
         alert, before = new.alert, ""
         came_back: tuple[StoredAlert, Incident] | None = None
         async for stored, incident in self._list_continued_copies(alert, known):
@@ -443,11 +354,11 @@ class AlertPlacement:
         if may_have_route_copies(alert):
             others = await find_resolved_integration_alerts(self._unit, alert)
         is_known = any(stored.alert.status == "firing" for stored in known)
-        outcomes = [await self._is_over(alert, known)] if is_known or not others else []
+        outcomes = [await self.take_end(alert, known)] if is_known or not others else []
         for stored in others:
             # Without labels, the resolution leaves the stored details as they are.
             own = {"fingerprint": stored.alert.fingerprint, "severity": stored.alert.severity}
-            outcomes.append(await self._is_over(alert.updated({**own, "labels": {}}), [stored]))
+            outcomes.append(await self.take_end(alert.updated({**own, "labels": {}}), [stored]))
         is_matched = outcomes[0].incident_id is not None
         if may_have_route_copies(alert) and await count_resolution(
             self._unit, alert, is_matched=is_matched, is_new=not known
@@ -459,7 +370,8 @@ class AlertPlacement:
                 await self._unit.senders.note_resolution(identify_resolving_sender(each))
         return outcomes[0]
 
-    async def _is_over(self, alert: Alert, known: Sequence[StoredAlert]) -> AlertOutcome:
+    async def take_end(self, alert: Alert, known: Sequence[StoredAlert]) -> AlertOutcome:
+        """Store the end of an alert, and record it on its incident's timeline if it was firing."""
         firing = next((stored for stored in known if stored.alert.status == "firing"), None)
         stored = firing or next(iter(known), None)
         if stored is None:
