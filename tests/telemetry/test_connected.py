@@ -57,8 +57,8 @@ def test_doctor_has_a_row_for_each(server: JsonServer, monkeypatch: pytest.Monke
     said = CliRunner().invoke(build_command_line(["doctor"]), ["doctor", "--json"]).output
     place = server.url.removeprefix("http://")
     rows = {row["name"]: row for row in json.loads(said)["checks"]}
-    assert rows[f"Datadog {place}"]["state"] == "ok"
-    assert rows[f"OpenSearch {place}"]["state"] == "ok"
+    assert rows[f"Datadog {place}"]["result"] == "ok"
+    assert rows[f"OpenSearch {place}"]["result"] == "ok"
     assert "hidden" not in said
 
 

@@ -154,7 +154,7 @@ def _run_platform_option(settings: Settings, options: DoctorOptions) -> bool:
 def _print_rows(settings: Settings, rows: Sequence[HealthRow], *, as_json: bool) -> bool:
     """Print the state of each dependency, and return whether none is down."""
     if as_json:
-        checks = [row.model_dump(exclude={"unproven"}) | {"result": row.result} for row in rows]
+        checks = [row.model_dump(exclude={"state", "unproven"}) | {"result": row.result} for row in rows]
         typer.echo(dumps({"checks": checks, "version": RELEASE.version, "commit": RELEASE.commit}))
     else:
         for row in rows:

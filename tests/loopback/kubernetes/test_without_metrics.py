@@ -226,7 +226,7 @@ async def test_the_role_of_an_earlier_release_is_a_gap_that_stops_no_action(stra
         CliRunner().invoke, build_command_line(["doctor"]), ["doctor", "--json"], env=settings
     )
     (row,) = (each for each in json.loads(printed.stdout)["checks"] if each["name"] == "kubernetes prod")
-    assert row["state"] == "degraded"
+    assert row["result"] == "degraded"
     assert row["detail"].startswith(f"{gap.reason}; {gap.remedy}")
 
 

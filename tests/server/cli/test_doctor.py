@@ -56,7 +56,7 @@ def test_what_is_only_configured_is_not_ok_until_it_is_delivered_to(server: Json
     assert {name for name, row in rows.items() if row["result"] == "ok"} == {"version", "python", "javascript", "port"}
     assert rows["version"]["detail"] == str(RELEASE)
     for name in ("notifications", "slack"):
-        assert (rows[name]["state"], rows[name]["result"]) == ("ok", "untested")
+        assert (rows[name]["result"], "state" in rows[name]) == ("untested", False)
         assert "doctor --deliver" in rows[name]["detail"]
     status, rows = doctor(channel, deliver=True, **env)
     assert (status, len(server.requests)) == (0, 2)

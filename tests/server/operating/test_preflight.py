@@ -63,7 +63,7 @@ def test_doctor_refuses_what_up_refuses_in_the_same_words(command: Command, port
         taken.bind(("127.0.0.1", port))
         refused, said = command("up")
         status, output = command("doctor", "--json")
-    down = [row["detail"] for row in json.loads(output)["checks"] if row["state"] == "down"]
+    down = [row["detail"] for row in json.loads(output)["checks"] if row["result"] == "down"]
     assert (refused, status) == (1 if setting == "IC_MEMORY=own" else 2, 1), said
     assert any(detail in said for detail in down), (said, down)
 
@@ -96,7 +96,7 @@ def test_a_variable_of_reflex_in_the_env_file_is_reported_unless_it_is_exported(
         ({"IC_PUBLIC_URL": "https://name.reflex.run"}, "degraded"),
         ({"IC_HOST": "0.0.0.0"}, "degraded"),
         ({"IC_ALLOWED_ORIGINS": '["https://ic.shop.example"]'}, "degraded"),
-        ({"IC_HOST": "0.0.0.0", "IC_ALERT_SECRETS": json.dumps({"default": "s" * 20})}, "ok"),
+        ({"IC_HOST": "0.0.0.0", "IC_ALERT_SECRETS": json.dumps({"default": "s" * 20})}, "valid"),
     ],
 )
 def test_doctor_and_a_starting_worker_say_when_strangers_can_send_alerts(
@@ -109,7 +109,7 @@ def test_doctor_and_a_starting_worker_say_when_strangers_can_send_alerts(
     if "IC_ALERT_SECRETS" not in settings:
         settings = settings | {"IC_ALERT_ACCESS": "anybody"}
     rows = json.loads(command("doctor", "--json", **settings)[1])["checks"]
-    assert [row["state"] for row in rows if row["name"] == "alert intake"] == [state]
+    assert [row["result"] for row in rows if row["name"] == "alert intake"] == [state]
     monkeypatch.setattr("incident_commander.server.cli.worker.configure_logs", lambda _: None)
     command("worker", IC_OPERATOR_TOKEN="too short to start", **settings)
     assert ("alert intake is open" in caplog.text) == (state == "degraded")

@@ -434,5 +434,5 @@ def test_a_worker_with_every_file_broken_pages_and_notifies_the_admins_once(tmp_
 def test_doctor_fails_for_every_broken_file(command):
     files = {f"IC_{name.upper()}": f"{name}.missing" for name in FILES if name != "runbooks_dir"}
     status, output = command("doctor", "--json", **files)
-    down = " ".join(row["detail"] for row in json.loads(output)["checks"] if row["state"] == "down")
+    down = " ".join(row["detail"] for row in json.loads(output)["checks"] if row["result"] == "down")
     assert (status, [file for file in files.values() if file not in down]) == (1, [])

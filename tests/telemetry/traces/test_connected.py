@@ -64,6 +64,6 @@ def test_doctor_shows_both_and_no_secret(servers: tuple[JsonServer, JsonServer])
     rows = {row["name"]: row for row in json.loads(result.stdout)["checks"]}
     for name, server in zip(("Tempo", "Jaeger"), servers, strict=True):
         row = rows[f"{name} {server.url.removeprefix('http://')}"]
-        assert row["state"] == "ok", row
+        assert row["result"] == "ok", row
         assert "gateway" in row["detail"]
     assert "hidden" not in result.output
