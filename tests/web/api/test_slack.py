@@ -166,6 +166,20 @@ async def test_a_button_that_names_no_question_is_refused(channel: Channel, valu
     assert_refused(await channel.client.send(signed({"payload": json.dumps(sent)})), 422, "payload")
 
 
+async def test_without_a_list_of_approvers_a_guest_cannot_answer(tmp_path: Path, theirs: LoopbackSlack) -> None:
+    ours = SlackOverHttps(theirs.webhook, None, "", "https://slack.com/api")
+    await ours.post(build_approval_message(asked(), "http://127.0.0.1:8000/ops"))
+    app = SlackApp(SlackSignatures(SIGNING_SECRET), ours)
+    async with opened(tmp_path) as database:
+        operations = MockedOperations(database)
+        async with client_of(api_over(database, operations, slack=app)) as client:
+            channel = Channel(client, operations, theirs)
+            for button in ("approve", "approve_class", "deny"):
+                heard = await channel.press(button, "I have checked it", user="U0GUEST", name="guest")
+                assert (heard["answered"], operations.acts) == (False, [])
+                assert "is not linked to an account" in str(heard["outcome"])
+
+
 async def test_where_approvers_are_named_nobody_else_answers(tmp_path: Path, theirs: LoopbackSlack) -> None:
     ours = SlackOverHttps(theirs.webhook, None, "", "https://slack.com/api")
     await ours.post(build_approval_message(asked(), "http://127.0.0.1:8000/ops"))
