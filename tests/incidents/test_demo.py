@@ -12,6 +12,7 @@ from incident_commander.core.access import Operator
 from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import IncidentId
 from incident_commander.core.record import IncidentRecord
+from incident_commander.core.settings import Settings
 from incident_commander.core.store.repositories.incident_list import ListingMoment
 from incident_commander.demo.replay.recording import Recording, UnreadableRecording
 from incident_commander.demo.runs.demo import CASES, SEEDS
@@ -109,6 +110,19 @@ async def test_the_buttons_demo_shows_ballots_one_by_one_and_a_recovery_and_noti
         async with asyncio.timeout(60):
             while not {"/route", "/all"} <= {*notified}:  # noqa: ASYNC110 - a thread fills it
                 await asyncio.sleep(0.05)
+
+
+@pytest.mark.parametrize("options", [{}, {"scenario": "database_cascade", "seed": 3}], ids=["bare", "chosen"])
+async def test_a_visitors_demo_notifies_nobody(tmp_path, channels, options):
+    settings, notified = channels
+    default = Settings.model_fields["anonymous"].default
+    async with commander(sqlite_home(tmp_path), anonymous=default, demo_seconds=0, **settings) as serving:
+        await serving.operations.trust.put("rollback", "practice", "approve", "Ada", "so that it asks for an approval")
+        async with httpx.AsyncClient(transport=httpx.ASGITransport(serving.api), base_url="http://test") as visitor:
+            started = (await visitor.post("/api/incidents/demo", json=options)).raise_for_status().json()
+        record = await ended(serving, await begun(serving, started["run_id"], "detect"))
+        assert record.request is not None
+        assert notified == []
 
 
 async def test_a_bare_post_is_paced_and_can_be_acknowledged_until_a_program_asks_for_its_report(home):
