@@ -1,11 +1,13 @@
 """The report and the API count outages and pages as they happened, in the days of the reader's time zone."""
 
+import re
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
+import httpx
 import pytest
 
-from incident_commander.core.texts.reader_zone import use_reader_zone
+from incident_commander.core.texts.reader_zone import find_time_zone, use_reader_zone
 from incident_commander.incidents.impact.periods import parse_reporting_period
 from incident_commander.oncall.duty.shift_record import ShiftRecorder
 from tests.core.story.ledgers import MODEL_TITLE
@@ -110,6 +112,16 @@ async def test_the_hours_of_a_day_follow_the_zone_and_an_unknown_zone_is_refused
     path = "/api/reports/insights?table=people&window=2026-10-25&zone=Europe/Berlin"
     (row,) = (await month.client.get(path, headers=ACTING)).text.splitlines()[1:]
     assert row.split(",")[2] == "25.0"
-    for path in ("/api/results", "/api/reports/executive"):
+    for path in ("/api/results", "/api/reports/executive", "/api/reports/insights"):
         refused = await month.client.get(f"{path}?zone=Australia/Sidney")
         assert (refused.status_code, "is not a time zone" in refused.text) == (422, True)
+
+
+async def test_the_csv_link_of_a_page_works_whatever_zone_the_browser_reports(month: Served) -> None:
+    used = {"Etc/Unknown": "UTC", "+05:30": "UTC", "Etc/GMT+5": "Etc/GMT+5", "Asia/Calcutta": "Asia/Kolkata"}
+    for reported, name in used.items():
+        with use_reader_zone(find_time_zone(reported)):
+            page = await visit(month, "/ops/insights?tab=alerts&window=2026-11")
+        link = re.findall(r"csv_href='([^']+)'", repr(page))[0]
+        assert httpx.URL(link).params["zone"] == name
+        assert (await month.client.get(link)).status_code == 200

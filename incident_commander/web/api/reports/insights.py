@@ -7,7 +7,6 @@ from typing import Annotated
 from fastapi import APIRouter, Query, Request, Response
 
 from incident_commander.core.access import Operator, Unauthenticated
-from incident_commander.core.texts.reader_zone import find_time_zone
 from incident_commander.incidents.insights.staff import load_team
 from incident_commander.incidents.insights.tables import TableName, load_insights
 from incident_commander.web.views.insights.tables import CSV_PATH, build_sheet_reader, write_table_sheet
@@ -40,11 +39,8 @@ def build_insights_router(services: ApiServices) -> APIRouter:
         who: Operator = request.scope["user"]
         if table == "people" and not who.is_signed_in:
             raise Unauthenticated("token", "figures about people need a sign-in", "sign in, or send a token")
-        operations, now, period = (
-            services.operations,
-            datetime.now(UTC),
-            parse_requested_period(window, str(find_time_zone(zone))),
-        )
+        operations, now = services.operations, datetime.now(UTC)
+        period = parse_requested_period(window, zone)
         routing = operations.notifications.routing
         readable = routing if who.is_signed_in else None
         scope = await load_team(services.database, team, operations.teams, readable, period, now) if team else None
