@@ -21,9 +21,12 @@ from incident_commander.core.access.rights import Rights
 from incident_commander.core.base import IncidentId
 from incident_commander.core.incident import Incident
 from incident_commander.core.store import Database
+from incident_commander.core.story import StoryTeam
+from incident_commander.core.story.team import build_team
 from incident_commander.incidents.people.assignment import record_acknowledgement, withdraw_assignment
 from incident_commander.incidents.people.manual import ManualControl
 from incident_commander.incidents.people.pagerduty import PagerDutyWebhooks
+from incident_commander.incidents.stage_context import load_record
 from incident_commander.oncall.channels import Message, create_channels
 from incident_commander.oncall.channels.pagerduty import fetch_pagerduty_alert_keys
 from incident_commander.oncall.decisions.watcher import Watcher
@@ -117,6 +120,17 @@ async def test_the_role_and_the_revocation_of_an_account_apply_in_pagerduty(link
     await linked.routing.replace_accounts([PagingAccount("Ana", Rights.of(["viewer"], {}))])
     assert await linked.ignores(event("resolved"))
     assert not await linked.ignores(event("acknowledged"))
+
+
+async def test_a_person_who_acknowledges_here_and_in_pagerduty_is_in_the_team_once(linked: Linked) -> None:
+    await breaks(linked.database, ONE)
+    await linked.routing.replace_accounts([PagingAccount("ana", Rights.of(["responder"], {}))])
+    await linked.post(event("acknowledged"))
+    assert (await linked.incident()).taken_by == "ana"
+    await record_acknowledgement(linked.database, ONE, "ana", "ana")
+    record = await load_record(linked.database, ONE)
+    assert build_team(record) == StoryTeam(lead="ana")
+    assert [taken.actor for taken in record.of_kind("incident.taken")] == ["Ana (PagerDuty PANA)"]
 
 
 async def test_taking_acknowledges_once_and_an_incident_that_comes_back_pages_again(linked: Linked) -> None:

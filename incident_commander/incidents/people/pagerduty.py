@@ -57,6 +57,11 @@ class _Agent(BaseModel):
         name = format_as_one_line(self.summary or "", MAX_NAME_LENGTH) or "Somebody"
         return f"{name} (PagerDuty {format_as_one_line(self.id, MAX_NAME_LENGTH)})"
 
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The names that the routes or an account may have for this user."""
+        return (self.id, self.summary) if self.summary else (self.id,)
+
 
 class _Incident(BaseModel):
     id: str = Field(pattern=_ID)
@@ -84,12 +89,12 @@ class WebhookEvent(BaseModel):
         return self.agent.person if self.agent else ""
 
     @property
-    def holder(self) -> str:
-        """The person who has acknowledged the incident after this event, or an empty string if it is unacknowledged."""
+    def holder(self) -> _Agent | None:
+        """The user who has acknowledged the incident after this event, or None if it is unacknowledged."""
         if self.event_type == "incident.acknowledged":
-            return self.person
+            return self.agent if self.person else None
         assignees = self.data.assignees if self.data.status == "acknowledged" else None
-        return assignees[0].person if assignees else ""
+        return assignees[0] if assignees and assignees[0].person else None
 
 
 class _AppliedEvent(BaseModel):
@@ -152,8 +157,7 @@ class PagerDutyWebhooks:
         """
         if event.agent is None or not event.person:
             return ""
-        names = filter(None, (event.agent.id, event.agent.summary))
-        account = next(filter(None, map(self._routing.directory.account_of, names)), None)
+        account = next(filter(None, map(self._routing.directory.account_of, event.agent.names)), None)
         if account is None:
             return ""
         if event.event_type == "incident.resolved" and not account.rights.has("respond", incident.established_services):
@@ -188,12 +192,11 @@ class PagerDutyWebhooks:
         if reopened:
             await self._manual.reopen(incident_id, by, REOPENED, via_pagerduty=True)
         if event.holder:
+            holder = self._routing.directory.recognise(*event.holder.names) or event.holder.person
             pagers = [name for name, channel in self._routing.channels.items() if channel.acknowledges]
-            share = await load_responder_share(
-                self._database, self._routing, incident_id, Responder(event.holder, pagers)
-            )
+            share = await load_responder_share(self._database, self._routing, incident_id, Responder(holder, pagers))
             await record_acknowledgement(
-                self._database, incident_id, event.holder, by, ACKNOWLEDGED, via_pagerduty=True, share=share
+                self._database, incident_id, holder, by, ACKNOWLEDGED, via_pagerduty=True, share=share
             )
         else:
             reason = UNACKNOWLEDGED if reopened or event.event_type == "incident.unacknowledged" else REASSIGNED

@@ -18,12 +18,14 @@ class SlackUser:
         id: Their member ID, such as `U012ABCDE`.
         is_listed: Whether IC_SLACK_APPROVERS has that ID.
         channels: The channels on which they are paged, if the routes have their ID.
+        known_as: The name under which they are recorded when they act outside Slack, if the routes have their ID.
     """
 
     id: str
     is_listed: bool
     account: PagingAccount | None
     channels: tuple[str, ...]
+    known_as: str | None = None
 
     @classmethod
     def recognise(cls, routing: Routing, approvers: Collection[str], user_id: str, username: str = "") -> Self:
@@ -31,7 +33,7 @@ class SlackUser:
         is_listed = user_id in approvers
         names = (user_id, username) if is_listed else (user_id,)
         account = next(filter(None, map(routing.directory.account_of, names)), None)
-        return cls(user_id, is_listed, account, routing.channels_of(*names))
+        return cls(user_id, is_listed, account, routing.channels_of(*names), routing.directory.recognise(user_id))
 
     @property
     def rights(self) -> Rights:
@@ -59,6 +61,7 @@ class SlackUser:
         if self.refusal:
             raise Forbidden(self.refusal)
 
-    def build_responder(self, name: str) -> Responder:
-        """Return the responder whom the ledger records under this name."""
+    def build_responder(self, slack_name: str) -> Responder:
+        """Return the user as a responder. They keep their name in Slack only if they have no other one here."""
+        name = self.known_as or slack_name
         return Responder(name, self.channels, self.rights.within("respond"), approves_for=self.rights.within("approve"))

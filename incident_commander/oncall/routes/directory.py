@@ -249,6 +249,11 @@ class Directory:
         account = self.account_of(name)
         return account.name if account and self.person(account.name) is self.person(name) else name
 
+    def recognise(self, *names: str) -> str | None:
+        """Return the recorded name of the person with one of these names or IDs, or None if they are unknown here."""
+        known = self.person(*names) or self.account_of(*names)
+        return self.identify(known.name) if known else None
+
     def is_limited(self, person: str) -> bool:
         """Return whether a person has an account that may not read all services. A shared channel has no person."""
         return self.find_log_access(person) is not None

@@ -4,7 +4,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from incident_commander.core.story.team import build_team
+from incident_commander.incidents.people.assignment import record_acknowledgement
 from incident_commander.incidents.slack.message import build_approval_message
+from incident_commander.incidents.stage_context import load_record
 from tests.core.access.team import team_in
 from tests.loopback.slack import SIGNING_SECRET, signed, slack
 
@@ -60,6 +63,16 @@ async def test_a_linked_responder_can_acknowledge_and_close(team):
     incident = await team.incident("checkout")
     await team.invitation("Vic", "responder:checkout")
     assert [(await press(team, incident, button, "U0VIC"))["answered"] for button in ("take", "close")] == [True, True]
+
+
+async def test_a_person_who_acknowledges_in_slack_and_here_is_in_the_team_once(team):
+    incident = await team.incident("vault")
+    await queue_pages(team)
+    await press(team, incident, "take", "U0UNA", name="ana")
+    await press(team, incident, "take", "U0ANA", name="a.lovelace")
+    await record_acknowledgement(team.commander.database, incident, "Ana", "Ana")
+    people = build_team(await load_record(team.commander.database, incident))
+    assert {people.lead, *(member.name for member in people.responders)} == {"una", "Ana"}
 
 
 @pytest.mark.parametrize("username", ["guest", "ana"])
