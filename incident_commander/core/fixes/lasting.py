@@ -35,6 +35,8 @@ class LastingChange(Value):
             the content of the releases, and `check` prints which release is running.
         evidence: A sentence that says what `standing` rests on. Empty while nothing has happened since the fix.
         needs_person: Whether the owner's evidence cannot be read, so that a person must confirm that the code has it.
+        may_be_rollback: Whether the values that have replaced the fix may be those of an earlier release, which the
+            owner can restore without any change of code.
     """
 
     owner: ManagedBy
@@ -47,6 +49,7 @@ class LastingChange(Value):
     standing: Standing = "live_only"
     evidence: str = ""
     needs_person: bool = False
+    may_be_rollback: bool = False
 
 
 class SuspectedRelease(Value):

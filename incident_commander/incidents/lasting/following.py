@@ -88,7 +88,7 @@ class FixFollower:
     async def _read_unless_in_code(self, mark: FollowMark, now: datetime) -> _Reading:
         """Read a fix. One that is in the code has news only if both its alerts and the faulty values are back.
 
-        A tool's evidence can mislead. For example, `helm rollback` applies the right values without any change of code.
+        A tool's evidence can mislead. For example, a deployment of another branch can apply the right values.
         """
         if mark.in_code_at is None:
             return await self._read(mark, now)

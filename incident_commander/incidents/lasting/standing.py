@@ -20,6 +20,7 @@ RELAPSE_WITHIN = timedelta(hours=24)
 
 _WORST_FIRST: tuple[Standing, ...] = ("overwritten", "live_only", "replaced", "in_code")
 _MAX_EVIDENCE_LENGTH = 600
+_MAY_BE_ROLLBACK = "This may have been a rollback to an earlier release."
 _ASK_PERSON = "Confirm it when the code has the fix, because Incident Commander cannot see that."
 
 
@@ -49,8 +50,10 @@ async def judge_fix(
         )
     since = mark.replaced_at if mark.replaced_at and mark.replacement == evidence else now
     mark = mark.updated({"replacement": evidence, "replaced_at": since})
-    if await has_relapsed(unit, incident, Window(start=since, end=now)):
+    if await has_relapsed(unit, incident, Window(start=since, end=min(now, since + RELAPSE_WITHIN))):
         return FixJudgement("overwritten", join_sentences(evidence, "An alert of the incident has fired again."), mark)
+    if any(change.may_be_rollback for change in deciding):
+        return FixJudgement("replaced", join_sentences(evidence, _MAY_BE_ROLLBACK, _ASK_PERSON), mark)
     if now - since < timedelta(minutes=QUIET_MINUTES):
         rule = f"This counts as the correction if the incident's alerts do not return within {QUIET_MINUTES} minutes."
         return FixJudgement("replaced", join_sentences(evidence, rule), mark)

@@ -122,6 +122,14 @@ async def test_a_newer_release_counts_once_the_alerts_stay_away_and_not_if_they_
     assert (await list_news(team))[-1] == "The fix was overwritten"
 
 
+async def test_a_release_that_may_be_a_rollback_needs_a_person_and_is_still_watched(team, fix):
+    show(fix, "replaced", may_be_rollback=True)
+    assert [await fix.read_state(), await fix.read_state(11)] == ["proposed"] * 2
+    assert "Confirm it when the code has the fix" in (await fix.look())[0].fix.summary
+    await send_alert(team, "firing", pod="another")
+    assert await fix.read_state() == "overwritten"
+
+
 async def test_other_values_of_an_unknown_origin_never_count(fix):
     show(fix, "replaced", needs_person=True)
     assert [await fix.read_state(), await fix.read_state(60)] == ["proposed"] * 2

@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
+from incident_commander.core.fixes.lasting import LastingChange
 from incident_commander.core.fixes.plan import Action, Plan
 from incident_commander.core.ports import ActionFailed
 from incident_commander.core.story import build_story
@@ -192,15 +193,21 @@ async def test_a_fix_is_in_git_after_a_reconciliation_by_flux_that_began_later(t
         assert await read("ReconciliationSucceeded", "812.5ms") == ("in_code", False)
 
 
-@pytest.mark.full
-async def test_a_fix_is_in_a_helm_release_once_flux_has_applied_its_value(team: Team) -> None:
+async def test_a_fix_is_in_a_helm_release_once_flux_has_applied_its_value_in_an_upgrade(team: Team) -> None:
+    async def read(limit: str, ready: str) -> LastingChange:
+        apply(team, "helmreleases", container() | {"resources": {"limits": {"memory": limit}}})
+        set_owner(team, "helmreleases", {"interval": "1m"}, conditions=[{"type": "Ready", "status": ready}])
+        return await executor.read_lasting_change("k")
+
     apply(team, "helmreleases")
     set_owner(team, "helmreleases", {"interval": "1m"})
     async with acting(team) as executor:
         await executor.execute(MEMORY, "k")
         assert (await executor.read_lasting_change("k")).standing == "live_only"
-        apply(team, "helmreleases", container() | {"resources": {"limits": {"memory": "0.375Gi"}}})
-        assert (await executor.read_lasting_change("k")).standing == "in_code"
+        assert (await read("0.375Gi", ready="False")).standing == "live_only"  # as after a rollback by Flux
+        assert (await read("0.375Gi", ready="True")).standing == "in_code"
+        assert (await read("1Gi", ready="False")).may_be_rollback
+        assert not (await read("1Gi", ready="True")).may_be_rollback
 
 
 def from_field(tag: str, field: str) -> dict:

@@ -31,7 +31,7 @@ def read_app(team: Team) -> dict:
 @pytest.mark.parametrize(
     ("shipped", "standing", "evidence"),
     [
-        ("1.0", "in_code", "What Helm last deployed has the same values"),
+        ("1.0", "live_only", "Helm has applied the same values as the fix"),
         ("panic", "overwritten", "image has its value from before the fix again. It was set by helm."),
         long("1.1", "replaced", f"image has changed again since the fix, to {IMAGE}:1.1. It was set by helm."),
     ],
@@ -49,12 +49,26 @@ async def test_the_next_upgrade_succeeds_and_decides_what_becomes_of_a_rollback(
         fixed = await executor.read_lasting_change("k")
         helm.deploy(container(shipped))
         deployed = await executor.read_lasting_change("k")
-    assert (fixed.standing, fixed.needs_person, fixed.evidence) == ("live_only", False, "")
+    assert (fixed.standing, fixed.needs_person, fixed.evidence) == ("live_only", True, "")
     assert fixed.owner == ManagedBy(tool="Helm", through="release shop")
     assert fixed.values == (ChangedValue(setting=f"{APP}.image", before=f"{IMAGE}:panic", after=f"{IMAGE}:1.0"),)
     assert f"{IMAGE}:{shipped}" in helm.team.plane.kubectl(*fixed.check.split()[1:])
-    assert (deployed.standing, deployed.needs_person) == (standing, False)
+    assert (deployed.standing, deployed.needs_person) == (standing, standing == "live_only")
     assert evidence in deployed.evidence
+
+
+async def test_a_helm_rollback_does_not_show_that_the_chart_has_the_fix(helm: HelmRelease) -> None:
+    helm.ship_fault()
+    async with acting(helm.team) as executor:
+        await executor.execute(ROLLBACK, "k")
+        helm.run("rollback", "shop")
+        same = await executor.read_lasting_change("k")
+        helm.deploy(container("1.1"))
+        helm.deploy(container("panic"))
+        helm.run("rollback", "shop")
+        other = await executor.read_lasting_change("k")
+    assert (same.standing, same.needs_person) == ("live_only", True)
+    assert (other.standing, other.may_be_rollback) == ("replaced", True)
 
 
 async def test_a_newer_image_replaces_a_rollback_even_if_it_keeps_a_variable_of_the_bad_one(helm: HelmRelease) -> None:
@@ -129,7 +143,8 @@ async def test_replicas_that_the_chart_does_not_set_survive_but_are_not_in_the_c
         assert (survived.standing, survived.needs_person) == ("live_only", True)
         assert survived.values == (ChangedValue(setting="spec.replicas", before="1", after="2"),)
         helm.deploy(container("1.1"), replicas=2)
-        assert (await executor.read_lasting_change("k")).standing == "in_code"
+        assert survived.evidence == ""
+        assert "Helm has applied the same values" in (await executor.read_lasting_change("k")).evidence
 
 
 @pytest.mark.full

@@ -31,6 +31,7 @@ _BOOKKEEPING = ("f:incident-commander/", "f:deployment.kubernetes.io/", f"f:{RES
 """The beginnings of the annotations that change with a fix, but do not belong in the team's code."""
 _CODE_WRITERS = (HELM, "argocd", "kustomize-controller", "Terraform", "HashiCorp")
 """The beginnings of the field managers that apply a team's code."""
+_SAME_AS_ROLLBACK = "Helm has applied the same values as the fix, but this may have been a rollback."
 _FINGERPRINT_LENGTH = 6  # Enough hexadecimal digits to recognise a value, and too few to identify a secret.
 
 
@@ -100,20 +101,34 @@ async def read_standing(
     kube: Kube, item: WholeObject | None, change: ManagedChange, fixed_at: datetime
 ) -> LastingChange:
     """Return what became of a fix. `item` is None if the object was deleted. Raises KubeError."""
-    lasting, paths = change.lasting, set(change.paths)
+    lasting = change.lasting
     if item is None:
         evidence = f"{lasting.resource} no longer exists."
         return lasting.updated({"standing": "replaced", "evidence": evidence, "needs_person": True})
     now = _fingerprint(item, change.paths)
     standing = "replaced" if _is_newer_release(change, now) else compare_with_fix(change.before, change.after, now)
-    if standing != "live_only":
-        evidence, writers = _describe_difference(item, change, now, is_reverted=standing == "overwritten")
-        # Values that a person or an autoscaler has set say nothing about the code.
-        is_from_code = any(writer.startswith(_CODE_WRITERS) for writer in writers)
-        return lasting.updated({"standing": standing, "evidence": evidence, "needs_person": not is_from_code})
+    if standing == "live_only":
+        return await _read_unchanged_fix(kube, item, change, fixed_at)
+    evidence, writers = _describe_difference(item, change, now, is_reverted=standing == "overwritten")
+    # Values that a person or an autoscaler has set say nothing about the code.
+    is_from_code = any(writer.startswith(_CODE_WRITERS) for writer in writers)
+    if standing == "replaced" and await _may_be_rollback(kube, item, writers):
+        lasting = lasting.updated({"may_be_rollback": True})
+    return lasting.updated({"standing": standing, "evidence": evidence, "needs_person": not is_from_code})
+
+
+async def _read_unchanged_fix(
+    kube: Kube, item: WholeObject, change: ManagedChange, fixed_at: datetime
+) -> LastingChange:
+    """Return whether the code has a fix whose values are still in place."""
+    lasting, paths = change.lasting, set(change.paths)
     found = await read_reconciliation(kube, item, paths)
     if found is None or "helm.toolkit.fluxcd.io/name" in item.metadata.labels:
         is_in_code = _is_in_chart(item, {path for path in paths if item.read(path) is not None})
+        if is_in_code and await _may_be_rollback(kube, item, {item.applier}):
+            return lasting.updated({"evidence": _SAME_AS_ROLLBACK, "needs_person": True})
+        if item.applier == HELM:  # Its next apply will prove nothing either.
+            is_in_code = None
     elif found.compares_all and select_declared(item, paths).union(change.declared) == paths:
         is_in_code = found.matched_at is not None and found.matched_at > fixed_at
     else:
@@ -122,6 +137,20 @@ async def read_standing(
         return lasting.updated({"needs_person": is_in_code is None})
     evidence = f"What {lasting.owner.tool} last deployed has the same values as the fix."
     return lasting.updated({"standing": "in_code", "evidence": evidence})
+
+
+async def _may_be_rollback(kube: Kube, item: WholeObject, writers: set[str]) -> bool:
+    """Return whether these field managers may have restored an earlier Helm release. Raises KubeError.
+
+    A rollback applies a stored manifest exactly as an upgrade applies a new one. Only the release's Secret tells them
+    apart, and Secrets are never read. Flux also reports it in the status of its HelmRelease.
+    """
+    if writers.isdisjoint(HELM_MANAGERS):
+        return False
+    if HELM in writers:
+        return True
+    found = await read_reconciliation(kube, item, set())
+    return found is None or not found.is_ready
 
 
 def _is_newer_release(change: ManagedChange, now: dict[str, str]) -> bool:

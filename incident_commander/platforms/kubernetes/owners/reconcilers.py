@@ -21,6 +21,7 @@ from .ownership import FLUX_MANAGERS, REPLICAS, FieldPath, WholeObject, list_pat
 _FLUX_EXEMPTION = re.compile(
     r"(?i)\w+\.toolkit\.fluxcd\.io/((reconcile|driftDetection)=disabled|ssa=(ignore|ifnotpresent))"
 )
+_READY = {"type": "Ready", "status": "True"}
 _SECONDS_PER_UNIT = {"h": 3600, "m": 60, "s": 1, "ms": 0.001}
 
 
@@ -30,6 +31,7 @@ class Reconciliation(NamedTuple):
     Attributes:
         compares_all: Whether the tool would show a difference in any of these fields that its code sets.
         matched_at: When its last comparison began, if that left no difference between the object and the code.
+        is_ready: Whether Flux reports that it has deployed its code. It does not after it has rolled a release back.
     """
 
     terms: OwnerTerms
@@ -38,6 +40,7 @@ class Reconciliation(NamedTuple):
     interval_seconds: float = 0.0
     compares_all: bool = False
     matched_at: datetime | None = None
+    is_ready: bool = False
 
 
 class _Reconciler(Object):
@@ -124,6 +127,7 @@ def _read_flux(flux: _Reconciler, item: WholeObject, paths: set[FieldPath]) -> R
         interval_seconds=interval_seconds,
         compares_all=compared == paths and "lastReconciled" in latest,
         matched_at=matched_at,
+        is_ready=any(_READY.items() <= condition.items() for condition in flux.status.get("conditions", [])),
     )
 
 
