@@ -32,6 +32,7 @@ from .incident import ClockKind, Incident
 from .kubernetes import ClusterState
 from .record import Comparison
 from .telemetry import (
+    PRODUCTION,
     AlertSignal,
     Change,
     Details,
@@ -443,6 +444,8 @@ class Environment:
             are used.
         with_accounts: A function that takes this environment and the IDs of AWS accounts, and returns it without the
             sources of all other accounts. None if there is no more than one source of AWS.
+        with_environment: A function that takes this environment and a name such as `staging`, and returns it with the
+            metrics and logs of that name instead of production's. None if no source has a choice left.
         configuration: A digest of the policy and of the systems that actions can change.
         file_sections: The sections that files define. The others are changed on the Setup page.
         find_successor: Applies any change of the configuration, and returns the environment that has replaced this one,
@@ -485,6 +488,15 @@ class Environment:
     file_sections: frozenset[SectionName] = frozenset(SECTIONS)
     find_successor: Callable[[], Awaitable[Environment | None]] | None = None
     offers_copies: Callable[[], bool] = lambda: True
+    with_environment: Callable[[Environment, str], Environment] | None = None
+
+    def narrow_to(self, incident: Incident) -> Environment:
+        """Return this environment with the metrics and logs of the place where an incident is, such as staging.
+
+        An incident whose alerts name no environment is assumed to be in production.
+        """
+        name = incident.scope.get("environment") or PRODUCTION
+        return self.with_environment(self, name) if self.with_environment and name != PRODUCTION else self
 
 
 class EnvironmentClosed(Exception):

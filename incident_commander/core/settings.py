@@ -446,7 +446,7 @@ class Settings(BaseSettings):
     datadog_env: str = Field(
         default="",
         description="The value of the `env` tag to read in Datadog, such as `prod`, or `*` for all. If unset, "
-        "`staging`, `dev` and the other names that are known not to mean production are left out.",
+        "each incident reads its own environment.",
     )
     datadog_metrics: Path | None = Field(
         default=None,

@@ -327,7 +327,7 @@ async def open_context(
     Args:
         part: Distinguishes the part of a stage that runs after a person's answer from the first part.
     """
-    environment = await environments.environment(record.incident.practice_run)
+    environment = (await environments.environment(record.incident.practice_run)).narrow_to(record.incident)
     started = record.stage_event("stage.started", stage, round)
     began_at = started.occurred_at if started else await environment.clock.now()
     context = StageContext(database, environment, record, stage, began_at, round, part)

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Literal, Protocol, Self
+from typing import TYPE_CHECKING, Literal, Protocol, Self, runtime_checkable
 
 from incident_commander.core.ports import AccountPort, HostsPort, MetricsPort
 from incident_commander.core.telemetry import Gap, LogSearch, Signal
@@ -66,6 +66,17 @@ class FleetSource(RefreshedSource, HostsPort, Protocol):
     """A fleet of hosts, which can search its log lines before it samples them."""
 
     def apply_search(self, search: LogSearch) -> Self: ...
+
+
+@runtime_checkable
+class MultiEnvironmentSource(Protocol):
+    """A source that has the metrics and logs of several environments, and by default reads those of production."""
+
+    def select_environment(self, name: str) -> Self:
+        """Return a source that reads another environment, or this source if a setting says what to read.
+
+        The two share their connection and their state, so only this one is checked and closed.
+        """
 
 
 class SourceGroup(Protocol):

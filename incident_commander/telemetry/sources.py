@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, fields, replace
+from functools import lru_cache
 from typing import Any
 
 from pydantic import SecretStr
@@ -33,12 +34,14 @@ from .log_files.source import LogFilesSource
 from .merging import MergedChanges, MergedLogs, MergedMetrics, MergedTopology, MergedTraces, PlacedMetrics
 from .prometheus import PrometheusSource
 from .repositories.source import ChangesWithDiffs, DeployDiffs
-from .source import AccountSource, FleetSource, Source, SourceState
+from .source import AccountSource, FleetSource, MultiEnvironmentSource, Source, SourceState
 from .topology.renaming import apply_main_names
 from .unconfigured import NoTelemetry, build_live_environment
 
 REFRESH_SECONDS = 240.0
 """The pause between two readings of the AWS inventory. It is shorter than the time for which an inventory is valid."""
+MAX_CACHED_ENVIRONMENTS = 8
+"""How many environments other than production keep their caches. Each branch can have an environment of its own."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,16 +77,34 @@ class Sources:
 
     def live(self, policy: Policy, clock: Clock | None = None) -> Environment:
         """Return the environment for live incidents, which reads its telemetry from these sources."""
+        whole = self._live(policy, clock)
+        if not any(isinstance(source, MultiEnvironmentSource) for source in self.every):
+            return whole
+
+        @lru_cache(MAX_CACHED_ENVIRONMENTS)
+        def build_part(name: str) -> Environment:
+            return self._select_environment(name)._live(policy, whole.clock)
+
+        def with_environment(environment: Environment, name: str) -> Environment:
+            return replace(_replace_ports(environment, whole, build_part(name)), with_environment=None)
+
+        return replace(whole, with_environment=with_environment)
+
+    def _live(self, policy: Policy, clock: Clock | None) -> Environment:
         whole = self._environment(policy, clock)
 
         def with_accounts(environment: Environment, accounts: frozenset[str]) -> Environment:
             skipped = [each for each in self.aws if each.account and each.account not in accounts]
             part = self._without(skipped)._environment(policy, whole.clock, {each.account for each in skipped})
-            # A port that the caller has replaced, as a backtest does, stays in place.
-            same = (each.name for each in fields(whole) if getattr(environment, each.name) is getattr(whole, each.name))
-            return replace(environment, **{name: getattr(part, name) for name in same})
+            return _replace_ports(environment, whole, part)
 
         return replace(whole, with_accounts=with_accounts) if len(self.aws) > 1 else whole
+
+    def _select_environment(self, name: str) -> Sources:
+        def select[T](source: T) -> T:
+            return source.select_environment(name) if isinstance(source, MultiEnvironmentSource) else source
+
+        return replace(self, metrics=tuple(map(select, self.metrics)), logs=tuple(map(select, self.logs)))
 
     def _without(self, skipped: Sequence[AccountSource]) -> Sources:
         lists = {each.name: value for each in fields(self) if isinstance(value := getattr(self, each.name), tuple)}
@@ -160,6 +181,12 @@ class Sources:
     async def close(self) -> None:
         for source in self.every:
             await source.close()
+
+
+def _replace_ports(environment: Environment, whole: Environment, part: Environment) -> Environment:
+    """Replace the ports of `whole` with those of `part`. One that a caller has replaced, as a backtest does, stays."""
+    same = (each.name for each in fields(whole) if getattr(environment, each.name) is getattr(whole, each.name))
+    return replace(environment, **{name: getattr(part, name) for name in same})
 
 
 @asynccontextmanager

@@ -5,6 +5,7 @@ import time
 from collections.abc import Awaitable, Callable, Hashable
 from dataclasses import dataclass
 from typing import Any
+from weakref import WeakSet
 
 _LACKING_SECONDS = 60.0
 
@@ -82,11 +83,11 @@ class CachedClient:
     """A base class for clients whose readers cache their results. Closing the client must end those reads."""
 
     def __init__(self) -> None:
-        self._caches: list[TtlCache[Any, Any]] = []
+        self._caches: WeakSet[TtlCache[Any, Any]] = WeakSet()  # A reader can be dropped before its client.
 
     def attach_cache[Cache: TtlCache[Any, Any]](self, cache: Cache) -> Cache:
         """Have `close` cancel the running reads of a cache that uses this client, and return the cache."""
-        self._caches.append(cache)
+        self._caches.add(cache)
         return cache
 
     def _close_caches(self) -> None:

@@ -98,6 +98,7 @@ class Past:
         self._traces = TtlCache[Window, tuple[Span, ...]](float("inf"), max_entries=1)
         self._changes = TtlCache[Window, tuple[Change, ...]](float("inf"), max_entries=1)
         self._topology = TtlCache[None, Topology](float("inf"))
+        self._others: dict[str, Past] = {}
 
     async def environment(self, run: RunId | None = None) -> Environment:
         """Return the environment that all incidents of the backtest share."""
@@ -115,7 +116,15 @@ class Past:
             impact=NoTelemetry(remedy="a backtest does not estimate the impact on customers"),
             stage_seconds={},
             hindsight=_NotScored(),
+            with_environment=self._with_environment,
         )
+
+    def _with_environment(self, environment: Environment, name: str) -> Environment:
+        if (select := self._present.with_environment) is None:
+            return environment
+        if name not in self._others:
+            self._others[name] = Past(select(self._present, name), self.clock, self._patience)
+        return replace(environment, metrics=self._others[name], logs=self._others[name], with_environment=None)
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         """Return the metrics up to the clock's time.

@@ -74,7 +74,7 @@ async def renew_snapshot(database: Database, record: IncidentRecord, case: Case,
     if (snapshot.traces or snapshot.alert) and seen.window.end < case.now:
         window = Window(start=max(seen.window.start, case.now - MAX_PLOT_DURATION), end=case.now)
         try:
-            metrics = await environment.metrics.metrics(window)
+            metrics = await environment.narrow_to(record.incident).metrics.metrics(window)
         except SourceUnavailable:
             return  # the stored plots are more recent than the case's
         alert = await _extend_alert_signal(snapshot.alert, environment, case.alerts, window, metrics)

@@ -67,6 +67,7 @@ async def collect_incident_case(
             f"No alert of this incident was firing at {_utc(at)}. The incident was opened at "
             f"{_utc(record.incident.opened_at)}. Choose another moment with --first or --at."
         )
+    environment = environment.narrow_to(record.incident)
     is_late = await environment.clock.now() - at > _STATE_LASTS
     if environment.clusters and (is_late or await _has_changed(record, environment, at)):
         reason = "Kubernetes keeps no earlier states of its objects, and their present state may differ"

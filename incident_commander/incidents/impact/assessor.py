@@ -10,6 +10,7 @@ from incident_commander.core.event import INSTALLATION, Event, EventKind, NewEve
 from incident_commander.core.files.file_copy import FileSource
 from incident_commander.core.health import HealthRow
 from incident_commander.core.impact import NOTHING, Assessment, Costs
+from incident_commander.core.incident import Incident
 from incident_commander.core.ports import Environment, SourceUnavailable, read_or
 from incident_commander.core.provenance import Provenance
 from incident_commander.core.record import IncidentRecord
@@ -118,7 +119,7 @@ class Assessor:
             found = Assessment(spans=spans, services=(), cost_usd=NOTHING, provenance=unpriced)
             await self._write(key, incident.id, found)
             return
-        metrics, unread = await self._metrics(spans)
+        metrics, unread = await self._metrics(incident, spans)
         seen = Observations(spans[0], spans[0].start, topology=await _topology(self._live))
         graph = build_call_graph(seen)
         callers = frozenset(caller.lower() for each in incident.services for caller in graph.dependents(each))
@@ -155,7 +156,7 @@ class Assessor:
             await unit.ledger.append(_event(key, INSTALLATION, "costs.set", costs))
         return True
 
-    async def _metrics(self, spans: Sequence[Window]) -> tuple[list[MetricSeries], list[str]]:
+    async def _metrics(self, incident: Incident, spans: Sequence[Window]) -> tuple[list[MetricSeries], list[str]]:
         """Return the metrics from an hour before the incident until its end, and the reasons for any failed queries."""
         start, end = spans[0].start, spans[-1].end
         parts = [Window(start=start - _USUAL, end=min(end, start + _DETAILED))]
@@ -165,7 +166,7 @@ class Assessor:
         unread: dict[str, None] = {}
         for part in parts:
             try:
-                metrics += await self._live.metrics.metrics(part)
+                metrics += await self._live.narrow_to(incident).metrics.metrics(part)
             except SourceUnavailable as error:
                 unread[f"Metrics could not be read: {error}."] = None
         return metrics, list(unread)

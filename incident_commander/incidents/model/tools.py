@@ -45,6 +45,7 @@ def build_incident_tools(
         lookups: Where the results of the AWS tools are recorded.
     """
     seen, budget = case.observations, budget or QueryBudget()
+    environment = environment.narrow_to(case.incident)
     sources = WiderTelemetry(case, environment, screen) if environment.traits.own_monitoring else None
     queries = environment.queries[:1] if within is None else ()
     live = LiveAccess(environment, case.alerts, lookups or LookupLog())

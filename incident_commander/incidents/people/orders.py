@@ -152,7 +152,7 @@ class Orders:
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
         seen, _ = await collect_telemetry(
-            environment, find_wave_start(incident, alerts), await environment.clock.now(), alerts
+            environment.narrow_to(incident), find_wave_start(incident, alerts), await environment.clock.now(), alerts
         )
         plan = await asyncio.to_thread(
             _plan_order, action, FixContext(seen, self.catalogue, incident.services), environment

@@ -100,6 +100,7 @@ class BaseStages:
         If a `reading` is given, the case has its time and its telemetry instead.
         """
         incident = record.incident
+        environment = environment.narrow_to(incident)
         if incident.risk is not None:
             return await build_risk_case(incident, incident.risk, environment, now)
         async with self.database.read() as unit:

@@ -75,7 +75,8 @@ class LiveQueries:
         policy = (await self._environments.environment(None)).policy
         self._admit(person)
         async with self._places:
-            async with open_live_environment(partial(self._sources_for, query), policy) as environment:
+            async with open_live_environment(partial(self._sources_for, query), policy) as live:
+                environment = live.narrow_to(record.incident)
                 try:
                     case = await self._case(record, environment, query)
                     service = _service_named(query.service, known, case.observations)

@@ -37,13 +37,13 @@ class DatadogLogs(LogPages[str]):
     """Reads error and warning lines from Datadog. Implements `LogsPort`.
 
     Args:
-        env: The environments to read, as in `DatadogAt`.
+        envs: The environments to read, each as in `DatadogAt`.
     """
 
-    def __init__(self, client: DatadogClient, env: str) -> None:
+    def __init__(self, client: DatadogClient, *envs: str) -> None:
         super().__init__(client, "set IC_DATADOG_ENV, or look at the others in Datadog's log explorer")
         self._client = client
-        self._in_env = build_log_filter(env)
+        self._in_env = build_log_filter(*envs)
         self._query = self._in_env + QUERY
 
     async def _page(self, start: int, end: int, cursor: str | None) -> LogLinePage[str]:

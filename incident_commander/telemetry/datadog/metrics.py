@@ -23,6 +23,7 @@ from ..json_api import ApiError
 from ..source import build_metric_gaps
 from ..ttl_cache import TtlCache
 from .client import DatadogClient, DatadogQueryResult
+from .environments import add_tag_to_scope
 from .readings import AvailableDefinitions, DatadogMetricDefinition, DatadogReadings, choose_metric_definitions
 from .series import convert_to_service_series, find_service_tags
 
@@ -148,9 +149,11 @@ class DatadogMetrics:
         self, readings: Sequence[DatadogMetricDefinition], answer: DatadogQueryResult
     ) -> dict[str, DatadogMetricLink]:
         """Return the link of each service. It shows the numerator of a ratio, and the mean for a percentile."""
-        address, in_env = self._client.app_url, "" if self._scope == "*" else f"{self._scope},"
+        address = self._client.app_url
         return {
-            service: DatadogMetricLink(address, each.name, in_env + tag, "avg" if each.by.startswith("p") else each.by)
+            service: DatadogMetricLink(
+                address, each.name, add_tag_to_scope(self._scope, tag), "avg" if each.by.startswith("p") else each.by
+            )
             for service, (each, tag) in (find_service_tags(readings, answer) if address else {}).items()
         }
 

@@ -1,10 +1,12 @@
 """Provides Datadog as a source of metrics and logs, and reports the health of that source."""
 
+import copy
 import re
 import time
 from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
+from typing import Self
 
 from incident_commander.core.diagnosis.risk import Capacities, Capacity
 from incident_commander.core.files.file_copy import FileSource
@@ -18,7 +20,7 @@ from ..json_api import REQUEST_SECONDS, ApiError, validate_secret_setting, valid
 from ..source import SourceMisconfigured, SourceState, summarise_gaps
 from .capacities import NAME, DatadogCapacityScan
 from .client import DatadogClient, ScanClient
-from .environments import build_metric_scope
+from .environments import build_metric_scope, list_env_tags
 from .logs import DatadogLogs
 from .metrics import DatadogMetrics
 from .readings import load_readings
@@ -33,7 +35,7 @@ class DatadogAt:
 
     Attributes:
         site: The Datadog site, such as `datadoghq.eu`. If `url` is set, it overrides the site's API address.
-        env: The value of the `env` tag to filter by, `*` for all, or empty to leave out other stages than production.
+        env: The value of the `env` tag to filter by, `*` for all, or empty for each incident's environment.
         metrics: A user-supplied file of metric definitions.
     """
 
@@ -74,12 +76,22 @@ class DatadogSource(HttpSource):
             "DD-APPLICATION-KEY": validate_secret_setting("IC_DATADOG_APP_KEY", at.app_key),
         }
         self._client = DatadogClient(url, headers, seconds, breaker)
-        self._scan_client, readings = ScanClient(url, headers, 3 * seconds, None), load_readings(at.metrics)
-        self._scan = DatadogCapacityScan(self._scan_client, readings, env)
-        self._metrics = DatadogMetrics(self._client, readings, build_metric_scope(env))
+        self._scan_client = ScanClient(url, headers, 3 * seconds, None)
+        self._readings = load_readings(at.metrics)
+        self._scan = DatadogCapacityScan(self._scan_client, self._readings, env)
+        self._metrics = DatadogMetrics(self._client, self._readings, build_metric_scope(env))
         self._logs = DatadogLogs(self._client, env)
         super().__init__(self._client)
         self._down: set[Signal] = set()
+
+    def select_environment(self, name: str) -> Self:
+        """Return a source for the metrics and logs of one environment. See `MultiEnvironmentSource`."""
+        if self._env:
+            return self
+        selected, tags = copy.copy(self), list_env_tags(name)
+        selected._metrics = DatadogMetrics(self._client, self._readings, build_metric_scope(*tags))
+        selected._logs = DatadogLogs(self._client, *tags)
+        return selected
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         return await self._noted("metrics", self._metrics.metrics(window))

@@ -4,6 +4,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
+from incident_commander.telemetry.datadog import DatadogAt, DatadogSource
 from incident_commander.telemetry.datadog.client import DatadogClient
 
 from .organisation import Reported, event
@@ -36,3 +37,12 @@ async def test_links_select_the_environment_and_the_service(organisation, source
     assert parse_qs(graph.query)["exp_metric"] == ["trace.flask.request.hits"]
     assert parse_qs(graph.query)["exp_scope"] == ["env:prod,service:cart"]
     assert parse_qs(search.query)["query"] == ['env:"prod" service:"checkout" "is"']
+
+
+async def test_the_link_of_a_stage_does_not_mix_the_two_syntaxes_of_a_scope(organisation, server):
+    source = DatadogSource(DatadogAt("key", "app", url=server.url))
+    source._client.app_url = "https://app.datadoghq.eu"
+    organisation.metrics = {"sum:trace.flask.request.hits": [Reported(("service:cart",), 5.0)]}
+    series, *_ = await source.select_environment("development").metrics(window())
+    await source.close()
+    assert series.link.scope == "env IN (development,develop,dev) AND service:cart"
