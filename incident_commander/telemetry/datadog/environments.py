@@ -4,6 +4,7 @@ import json
 import re
 
 from incident_commander.alerts.naming.identity import load_identity_rules
+from incident_commander.alerts.naming.stages import infer_environment_stage
 from incident_commander.core.telemetry import PRODUCTION
 
 ALL_ENVIRONMENTS = "*"
@@ -13,12 +14,12 @@ _NOT_IN_A_TAG = re.compile(r"[^\w./:-]+")
 def list_env_tags(environment: str) -> tuple[str, ...]:
     """Return the values of the tag `env` that mean an incident's environment.
 
-    An incident has the name of a stage for any of its spellings. Any other name comes from an alert, so it is
-    converted as Datadog converts a tag, which also keeps it from changing the query.
+    They include the words for its stage, because alerts about `prod-eu` may concern data that is tagged `prod`. The
+    name comes from an alert, so it is converted as Datadog converts a tag, which also keeps it from changing the query.
     """
-    if spellings := load_identity_rules().environment.words.get(environment):
-        return tuple(spellings)
-    return (_NOT_IN_A_TAG.sub("_", environment).rstrip("_") or "_",)
+    own = _NOT_IN_A_TAG.sub("_", environment).rstrip("_") or "_"
+    of_stage = load_identity_rules().environment.words.get(infer_environment_stage(environment), ())
+    return tuple(dict.fromkeys((own, *of_stage)))
 
 
 def build_metric_scope(*envs: str) -> str:

@@ -32,6 +32,7 @@ STAGING = (
     "env IN (staging,stage,stg,preprod,preproduction,uat,acceptance,acc)",
     'env:("staging" OR "stage" OR "stg" OR "preprod" OR "preproduction" OR "uat" OR "acceptance" OR "acc") ',
 )
+PROD_EU = ("env IN (prod-eu,production,prod,prd,live)", 'env:("prod-eu" OR "production" OR "prod" OR "prd" OR "live") ')
 
 
 class Asked:
@@ -83,7 +84,8 @@ async def read(environment):
     ("setting", "name", "filters"),
     [
         ("", "staging", STAGING),
-        ("", "prod-eu", ("env:prod-eu", 'env:"prod-eu" ')),
+        ("", "prod-eu", PROD_EU),
+        ("", "blue", ("env:blue", 'env:"blue" ')),
         ("", 'a b},*"', ("env:a_b", 'env:"a_b" ')),
         ("", "*", ("env:_", 'env:"_" ')),
         ("prod", "staging", ("env:prod", 'env:"prod" ')),
