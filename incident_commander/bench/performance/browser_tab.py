@@ -42,6 +42,7 @@ class Tab:
         self, url: str, address: str = "/ops", headers: Mapping[str, str] | None = None, timeout_seconds: float = 30.0
     ) -> None:
         self.frames: list[ReceivedUpdate] = []
+        self.token = str(uuid4())  # The server stores a tab's state under it.
         self._url, self._address, self._timeout_seconds = urlsplit(url), address, timeout_seconds
         self._headers = [(name.encode(), value.encode()) for name, value in (headers or {}).items()]
         self._socket = WSConnection(ConnectionType.CLIENT)
@@ -50,7 +51,7 @@ class Tab:
 
     async def __aenter__(self) -> Self:
         reader, self._writer = await asyncio.open_connection(self._url.hostname, self._url.port)
-        target = f"/_event/?EIO=4&transport=websocket&token={uuid4()}"
+        target = f"/_event/?EIO=4&transport=websocket&token={self.token}"
         self._send(events.Request(self._url.netloc, target, extra_headers=self._headers))
         self._reading = asyncio.create_task(self._read(reader))
         await asyncio.wait_for(self.arrival(LOADED), self._timeout_seconds)

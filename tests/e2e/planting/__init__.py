@@ -1,0 +1,1 @@
+"""Fills an installation through everything that takes text, for test_visitor.py."""
