@@ -13,7 +13,8 @@ Until an operator enables a class of actions, its actions are dry runs, which en
 import asyncio
 import logging
 from abc import ABC, abstractmethod
-from datetime import timedelta
+from collections.abc import Awaitable, Callable
+from datetime import datetime, timedelta
 from typing import Literal, NamedTuple, Protocol
 from uuid import UUID, uuid5
 from weakref import WeakKeyDictionary
@@ -36,6 +37,7 @@ from incident_commander.core.telemetry import Observations
 
 from .catalogue import Catalogue, OutOfBounds
 from .policy.kill_switch import describe_kill_switch_block, read_kill_switch
+from .resource_claims import ResourceBusy, claim_resources, has_claims
 
 log = logging.getLogger(__name__)
 
@@ -222,6 +224,10 @@ class JournalExecutor(ABC):
     def _lock_name(self, action: Action, known: Execution | None) -> str:
         """Return the lock name that all actions on the same resource share."""
 
+    def _list_changed_resources(self, execution: Execution) -> tuple[str, ...]:
+        """Return what no other action may change while this one is under way."""
+        return (execution.resource,)
+
     @abstractmethod
     async def _prepare(self, action: Action, token: str, undone: Execution | None) -> Prepared:
         """Read the resource and compute its goal, without changing anything. Raises ActionFailed."""
@@ -288,15 +294,17 @@ class JournalExecutor(ABC):
         known = await self._known(idempotency_key)
         if known is None or known.receipt is not None:
             return _build_repeated_receipt(known)
-        async with self._alone(self._lock_name(known.action, known)):
-            known = await self._known(idempotency_key)
-            if known is None or known.receipt is not None:
-                return _build_repeated_receipt(known)
-            task = self._task_of(known)
-            progress, _ = await self._look(known, task)
-            if progress.state == "untouched" and task.repeatable:
-                return None
-            return await self._settle(known, task, None)
+        return await self._run_alone(self._lock_name(known.action, known), lambda: self._read_outcome(idempotency_key))
+
+    async def _read_outcome(self, idempotency_key: str) -> Receipt | None:
+        known = await self._known(idempotency_key)
+        if known is None or known.receipt is not None:
+            return _build_repeated_receipt(known)
+        task = self._task_of(known)
+        progress, _ = await self._look(known, task)
+        if progress.state == "untouched" and task.repeatable:
+            return None
+        return await self._settle(known, task, None)
 
     async def execute(self, action: Action, idempotency_key: str) -> Receipt:
         """See the Executor port.
@@ -319,15 +327,17 @@ class JournalExecutor(ABC):
             )
         if repeated := _build_repeated_receipt(known):
             return repeated
-        async with self._alone(self._lock_name(action, known)):
-            known = await self._known(idempotency_key)
+        return await self._run_alone(self._lock_name(action, known), lambda: self._attempt(action, idempotency_key))
+
+    async def _attempt(self, action: Action, idempotency_key: str) -> Receipt:
+        known = await self._known(idempotency_key)
+        if known is None:
+            begun, known = await self._begin(action, idempotency_key)
+            if begun.receipt is not None:
+                return begun.receipt
             if known is None:
-                begun, known = await self._begin(action, idempotency_key)
-                if begun.receipt is not None:
-                    return begun.receipt
-                if known is None:
-                    return await self._act(begun, self._task_of(begun), begun.start, first=True)
-            return _build_repeated_receipt(known) or await self._go_on(known)
+                return await self._act(begun, self._task_of(begun), begun.start, first=True)
+        return _build_repeated_receipt(known) or await self._go_on(known)
 
     async def _begin(self, action: Action, key: str) -> tuple[Execution, Execution | None]:
         """Read the resource, compute its goal, and record both. A dry run ends with this step.
@@ -341,6 +351,7 @@ class JournalExecutor(ABC):
             undone = await self._undone(action, key)
         except OutOfBounds as error:
             raise ActionFailed.without_change(error) from error
+        read_at = await self._clock.now()
         resource, task, start, goal, dry_run = await self._prepare(action, derive_idempotency_token(key), undone)
         execution = Execution(
             key=key,
@@ -363,7 +374,10 @@ class JournalExecutor(ABC):
             stopped = describe_kill_switch_block(await read_kill_switch(unit))
             if stopped:
                 raise ActionFailed.without_change(stopped)
-            return execution, await unit.executions.begin(execution)
+            if (known := await unit.executions.begin(execution)) is None:
+                deadline = execution.begun_at + timedelta(seconds=task.longest_wait())
+                await claim_resources(unit, self._list_changed_resources(execution), key, read_at, deadline)
+            return execution, known
 
     async def _undone(self, action: Action, key: str) -> Execution | None:
         """Return the execution to undo if `key` ends with the `UNDO` suffix. Otherwise, return None.
@@ -407,10 +421,13 @@ class JournalExecutor(ABC):
     async def _go_on(self, execution: Execution) -> Receipt:
         """Continue an interrupted execution. Read the resource first, and repeat the call only if that is safe."""
         task = self._task_of(execution)
+        read_at = await self._clock.now()
         progress, now = await self._look(execution, task)
         if progress.state == "untouched" and task.repeatable:
             if stopped := await self._explain_kill_switch():
                 raise OutcomeUnknown(f"the action has had no visible effect and will not be retried, because {stopped}")
+            deadline = await self._clock.now() + timedelta(seconds=task.longest_wait())
+            await self._keep_resources(execution, read_at, deadline)
             return await self._act(execution, task, now, first=False)
         return await self._settle(execution, task, None)
 
@@ -447,6 +464,7 @@ class JournalExecutor(ABC):
         deadline = begun + patience
         most_completed = 0
         visible_by = min(deadline, begun + TRACE_WITHIN)
+        await self._keep_resources(execution, begun, deadline)
         while True:
             now = await self._clock.now()
             try:
@@ -463,6 +481,7 @@ class JournalExecutor(ABC):
             if progress.headway.extends_wait(most_completed, now - begun):
                 most_completed = max(most_completed, progress.headway.completed)
                 deadline = now + patience
+                await self._keep_resources(execution, now, deadline)
             if now >= deadline:
                 detail = f"not finished after {(deadline - begun).total_seconds():.0f} s: {progress.detail}{taken}"
                 return await self._finish(execution, task, progress.headway.outcome_after_wait, detail)
@@ -537,13 +556,29 @@ class JournalExecutor(ABC):
             )
         return known
 
-    def _alone(self, resource: str) -> asyncio.Lock:
-        """Return the lock for a resource.
+    async def _run_alone[T](self, lock_name: str, attempt: Callable[[], Awaitable[T]]) -> T:
+        """Repeat an attempt until no other action has its resource.
 
         Actions on one resource run one at a time, so that an action does not mistake another action's changes for its
-        own.
+        own. The lock puts those of this process in order. It is free during the pause, because the action that has the
+        resource may have been interrupted, and needs the lock to finish.
         """
-        return self._busy.setdefault(resource, asyncio.Lock())
+        while True:
+            try:
+                async with self._busy.setdefault(lock_name, asyncio.Lock()):
+                    return await attempt()
+            except ResourceBusy as reason:
+                log.info("reason=<%s> | an action waits for another one", reason)
+            await self._clock.advance_to(await self._clock.now() + self._poll)
+
+    async def _keep_resources(self, execution: Execution, read_at: datetime, deadline: datetime) -> None:
+        """Make sure that an action has its resources until a deadline. Raises ResourceBusy."""
+        resources = self._list_changed_resources(execution)
+        async with self._database.read() as unit:
+            if await has_claims(unit, resources, execution.key, deadline):
+                return
+        async with self._database.write() as unit:
+            await claim_resources(unit, resources, execution.key, read_at, deadline)
 
 
 def derive_idempotency_token(key: str) -> str:

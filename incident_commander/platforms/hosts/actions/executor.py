@@ -117,6 +117,9 @@ class HostExecutor(JournalExecutor):
     def _lock_name(self, action: Action, known: Execution | None) -> str:
         return _resource_of(action)
 
+    def _list_changed_resources(self, execution: Execution) -> tuple[str, ...]:
+        return tuple(_PREFIX + name for name in execution.action.host_names)
+
     async def _prepare(self, action: Action, token: str, undone: Execution | None) -> Prepared:
         """Ask all hosts whether they would run the action, so that it does not begin if one of them refuses."""
         self._require_offered(action)
