@@ -2,12 +2,13 @@
 
 import asyncio
 import contextlib
+import logging
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from incident_commander.core.aws.permission import Where
-from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError
+from incident_commander.core.aws.sdk import Aws, AwsCallLimits, AwsError, Denied
 from incident_commander.core.base import Value
 from incident_commander.core.entries import NotSaved
 from incident_commander.core.health import HealthRow
@@ -30,6 +31,7 @@ from incident_commander.llm.setup.parts import Pause, build_setup_step, wait_two
 from incident_commander.llm.setup.q_business import Application
 
 from .changes import SettingsEditor
+from .knowledge_uploads import clear_upload_failure, record_upload_failure
 from .model_check import Report
 from .model_entry import ModelForm
 from .model_terms import DEFAULT_AI_PARTS
@@ -37,6 +39,7 @@ from .saved import AI_RESOURCE_SETTINGS, SAVED_MODEL, load_saved, switch_to_save
 
 RECENT = timedelta(days=30)
 """How long after its end the server keeps an incident's article up to date. Setting up again uploads all of them."""
+_log = logging.getLogger(__name__)
 _LIMITS = AwsCallLimits(read_seconds=60)
 # If one of these is set, no second resource is created.
 _SETTINGS_OF_PARTS = {"guardrail": "ai_guardrail", "memory": "agentcore_memory_id"}
@@ -105,6 +108,9 @@ class AwsAiSetup:
                 )
         await report("Creating what is missing. AWS needs up to five minutes for a new memory or knowledge base.")
         where, steps = await self._run_parts(apply=True)
+        is_uploaded = any(step.part == "knowledge" and step.state in ("there", "made") for step in steps)
+        if self.database is not None and is_uploaded:
+            await clear_upload_failure(self.database)
         if where.account == "*":
             return self._build_result(where, steps, ServicesCheck(checks=()))
         settings, model_steps = await self._connect_bedrock(by, where.region, report)
@@ -214,11 +220,20 @@ def build_test_rows(check: ServicesCheck) -> tuple[HealthRow, ...]:
 
 
 async def upload_recent_documents(database: Database, settings: Settings) -> None:
-    """Upload the runbooks and recent articles that have changed to the data source in the settings.
+    """Upload the runbooks and recent articles that have changed, and store a failure for the health check."""
+    try:
+        await _upload_changes(database, settings)
+    except (AwsError, NotSaved) as error:
+        _log.warning("error=<%s> | the knowledge base could not be updated", error)
+        remedy = "Correct that"
+        if isinstance(error, Denied):
+            remedy = "Give the server the policy that `incident-commander doctor --iam` prints"
+        await record_upload_failure(database, settings, str(error), remedy)
+    else:
+        await clear_upload_failure(database)
 
-    Raises:
-        AwsError, NotSaved: Something could not be uploaded.
-    """
+
+async def _upload_changes(database: Database, settings: Settings) -> None:
     documents = await _load_documents(database, settings, database.now() - RECENT)
     with contextlib.closing(Aws(settings.ai_region or None, _LIMITS)) as aws:
         upload = DirectUpload(

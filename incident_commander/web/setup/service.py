@@ -34,6 +34,7 @@ from .checks import (
     discover_services,
 )
 from .coverage import LatestCoverage
+from .knowledge_uploads import is_uploading_knowledge
 from .known_senders import KnownSenders
 from .live import LiveConnections
 from .live_model import LiveModel
@@ -183,7 +184,7 @@ class Setup:
     async def upload_knowledge(self) -> None:
         """Keep the knowledge base up to date, if a data source is set. Only the leader calls this method."""
         settings = self.model.settings
-        if settings.ai == "aws" and settings.knowledge_base_id and settings.knowledge_source_id:
+        if is_uploading_knowledge(settings):
             from .aws_ai import upload_recent_documents
 
             await upload_recent_documents(self.changes.database, settings)

@@ -16,6 +16,7 @@ from incident_commander.core.settings import Settings
 from incident_commander.llm.models import load_models
 from incident_commander.server.composition.commander import Commander
 from incident_commander.web.setup.aws_ai import AiSetupResult, AwsAiSetup
+from incident_commander.web.setup.knowledge_uploads import check_knowledge_uploads
 from incident_commander.web.setup.model_entry import ModelForm
 from tests.core.access.team import team_in
 from tests.core.store.databases import incident
@@ -163,8 +164,39 @@ async def test_the_server_uploads_what_changes_and_leaves_other_documents_alone(
         assert "Grow the volume." in knowledge.documents.values()
 
         knowledge.unparsable = "Grow"
-        with pytest.raises(NotSaved, match=r"could not process runbooks/disk\.md"):
-            await upload()
+        await upload()
+        assert "could not process runbooks/disk.md" in await read_upload_problem(commander)
+
+
+async def read_upload_problem(commander: Commander) -> str:
+    rows = [row for row in await commander.operations.health() if row.name == "knowledge base uploads"]
+    assert all(row.state == "degraded" for row in rows)
+    return " ".join(row.detail for row in rows)
+
+
+@pytest.mark.parametrize("remedy", ["the next upload", "the setup", "turning off"])
+async def test_every_worker_shows_a_failed_upload_until_it_is_remedied(
+    account: NewAccount, tmp_path: Path, runbooks: Path, remedy: str
+) -> None:
+    async with on_bedrock(tmp_path, runbooks_dir=runbooks) as commander:
+        await turn_on(commander)
+        (runbooks / "pool.md").write_text("Raise the pool.")
+        account.front.trouble("bedrock-agent:IngestKnowledgeBaseDocuments", "deny")
+        await commander.operations.setup.upload_knowledge()
+        problem = await read_upload_problem(commander)
+        assert "IngestKnowledgeBaseDocuments" in problem
+        assert "doctor --iam" in problem
+        async with commander.database.read() as unit:  # This is all that another worker has.
+            assert await check_knowledge_uploads(unit, commander.model.settings)
+
+        if remedy == "the next upload":
+            await commander.operations.setup.upload_knowledge()
+        elif remedy == "the setup":
+            await turn_on(commander)
+        else:
+            await commander.operations.setup.changes.remove_ai_resources("Ada")
+            await commander.sources.reload()
+        assert await read_upload_problem(commander) == ""
 
 
 async def test_a_missing_permission_gives_the_whole_policy_and_keeps_what_succeeded(
