@@ -23,6 +23,8 @@ from .sources.sns_text import read_alertmanager_text
 
 QUEUE_PERMISSIONS = ("sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:ChangeMessageVisibility", "sqs:GetQueueAttributes")
 """What the reader of a queue needs."""
+STACK_QUEUE_NAME = "IncidentCommander-Alerts"
+"""The queue that a connected account's stack creates. Only the stack's rules may send to it."""
 MAX_RECEIVES = 5
 """How often our own queues deliver a message before they move it to their dead-letter queue."""
 DEAD_LETTER_RETENTION = timedelta(days=14)
@@ -114,7 +116,7 @@ def parse_queued(
         return parse_eventbridge(document, received_at)
     if isinstance(document, dict) and "TopicArn" in document:
         topic = str(document["TopicArn"])
-        if topics and not {topic, parse_arn(topic).account if topic.count(":") == 5 else topic} & set(topics):
+        if not is_accepted_topic(topic, topics):
             raise BadAlert("TopicArn", topic, "messages from this topic are not accepted", "add it to IC_SNS_TOPICS")
         return parse_sns(document, received_at)
     if isinstance(document, list) or (isinstance(document, dict) and "AlarmName" in document):
@@ -127,6 +129,12 @@ def parse_queued(
         )
         return read_alarm_messages(document, origin)
     raise build_wrong_endpoint_error(document, _EXPECTED)
+
+
+def is_accepted_topic(topic: str, accepted: Collection[str]) -> bool:
+    """Return whether an SNS topic or its account is among the accepted ones. If none is listed, all are accepted."""
+    account = parse_arn(topic).account if topic.count(":") == 5 else topic
+    return not accepted or topic in accepted or account in accepted
 
 
 def _parse_text(body: str, sent_at: datetime, received_at: datetime) -> Parsed:

@@ -107,6 +107,7 @@ class Alert(Value):
         alarm: What CloudWatch says about the alarm, if this alert is one. It is not stored.
         contributor_of: The fingerprint of the CloudWatch alarm of which this alert is one time series, if any.
         was_queued: Set if the alert was part of a queue's backlog. It is not stored.
+        was_already_firing: Set if nothing reported this alarm, which was found firing when its queue was first read.
         waits_until: Nobody is notified before this time, and nobody at all if the alert has ended by then.
         expires_at: When the alert expires if nobody resolves it. Unlike the expiry at `ends_at`, this expiry is
             postponed until somebody has acknowledged the incident.
@@ -141,6 +142,7 @@ class Alert(Value):
     alarm: AlarmReport | None = Field(default=None, exclude=True)
     contributor_of: Fingerprint | None = Field(default=None, exclude_if=lambda alarm: alarm is None)
     was_queued: bool = Field(default=False, exclude=True)
+    was_already_firing: bool = Field(default=False, exclude_if=lambda is_set: not is_set)
     waits_until: UtcDatetime | None = Field(default=None, exclude_if=lambda time: time is None)
     expires_at: UtcDatetime | None = Field(default=None, exclude_if=lambda time: time is None)
     recognition: Recognition | None = Field(default=None, exclude_if=lambda known: known is None)

@@ -73,6 +73,8 @@ class IncidentTimes(Value):
     Attributes:
         start_basis: The kind of data that the start time was taken from. The value is `alert` unless an earlier start
             is found after the incident has ended. With `declaration`, the time to detect is unknown.
+        was_already_firing: Whether the first alarm was firing before its queue was connected. There is then no time to
+            detect.
         first_sign_at: When the problem first showed in the telemetry of the faulty service, if that was clearly before
             the start. Customers may not have been affected yet, so no duration is measured from it.
         recovered_at: When the symptoms ended. Also None if the incident was closed while alerts were firing.
@@ -84,6 +86,7 @@ class IncidentTimes(Value):
     started_at: UtcDatetime
     start_basis: StartBasis
     detected_at: UtcDatetime
+    was_already_firing: bool = Field(default=False, exclude_if=lambda is_set: not is_set)
     first_sign_at: UtcDatetime | None = Field(default=None, exclude_if=lambda at: at is None)
     acknowledged_at: UtcDatetime | None = None
     recovered_at: UtcDatetime | None = None
@@ -104,7 +107,7 @@ class IncidentTimes(Value):
         """Return the incident's known durations."""
         is_undetected = self.start_basis == "declaration" or was_over_when_detected(self.recovered_at, self.detected_at)
         spans = {
-            TO_DETECT: (self.started_at, None if is_undetected else self.detected_at),
+            TO_DETECT: (self.started_at, None if is_undetected or self.was_already_firing else self.detected_at),
             TO_ACKNOWLEDGE: (self.detected_at, self.acknowledged_at),
             TO_RECOVER: (self.started_at, self.recovered_at),
             TO_RESOLVE: (self.started_at, self.resolved_at),
@@ -143,6 +146,7 @@ def compute_incident_times(record: IncidentRecord) -> IncidentTimes:
         started_at=started_at,
         start_basis="declaration" if _declared_at(record) == started_at else basis,
         detected_at=incident.opened_at,
+        was_already_firing=any("was_already_firing" in event.payload for event in record.of_kind("incident.opened")),
         first_sign_at=_first_sign(record, started_at),
         acknowledged_at=next(responses, None),
         recovered_at=comparison.recovered_at if comparison else _last_alert_stopped(incident, record),

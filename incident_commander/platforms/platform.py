@@ -6,7 +6,7 @@ Every process loads all platforms, so a platform imports its clients inside its 
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Collection, Mapping, Sequence, Set
 from typing import TYPE_CHECKING, cast
 
 from incident_commander.core.extensions.entry_points import load_built_in_entry_points
@@ -17,8 +17,10 @@ from incident_commander.llm.investigation.platform import InvestigatedPlatform
 from incident_commander.telemetry.platform import RecordedPlatform
 
 if TYPE_CHECKING:
+    from incident_commander.alerts.alarms.already_firing import ForwardedAlarms
+    from incident_commander.alerts.queue_messages import SqsQueue
     from incident_commander.core.aws.permission import IamStatement, Where
-    from incident_commander.core.aws.sdk import AwsAccount
+    from incident_commander.core.aws.sdk import Aws, AwsAccount
     from incident_commander.core.base import ServiceName
     from incident_commander.core.configuration.stored import SectionDocument
     from incident_commander.core.files.sections import SectionName
@@ -99,6 +101,12 @@ class Platform(CollectedPlatform, RecordedPlatform, DiagnosedPlatform, Investiga
     @abstractmethod
     def list_aws_accounts(self, settings: Settings) -> Sequence[tuple[str, AwsAccount]]:
         """Return the AWS accounts that the platform uses, each with its name for `doctor --account`, if it has one."""
+
+    async def read_forwarded_alarms(
+        self, queue: SqsQueue, aws: Aws, topics: Collection[str], only: Collection[str] | None
+    ) -> ForwardedAlarms:
+        """Return the firing alarms whose events would reach a queue. `ReadAlarms` describes the arguments."""
+        raise NotImplementedError("only AWS delivers alarms to a queue")
 
     @abstractmethod
     def list_iam_statements(self, settings: Settings, roles: Set[str | None], account: str) -> Sequence[IamStatement]:

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 
 from sqlalchemy.exc import SQLAlchemyError
 
+from incident_commander.alerts.alarms.already_firing import check_first_readings
 from incident_commander.alerts.grafana_oncall.unmatched import check_resolutions
 from incident_commander.alerts.sqs_consumers import SqsConsumers
 from incident_commander.core.extensions.status import build_plugin_health_rows
@@ -18,6 +19,7 @@ from incident_commander.incidents.workers import Workers
 from incident_commander.oncall.service import Notifications
 from incident_commander.telemetry.source import NOT_ASKED, SourceState
 from incident_commander.web.setup.checks import NO_POLICY, build_source_health_rows
+from incident_commander.web.setup.knowledge_uploads import check_knowledge_uploads
 from incident_commander.web.setup.live import LiveConnections
 from incident_commander.web.setup.live_model import LiveModel
 
@@ -48,8 +50,9 @@ async def build_health_rows(
         async with database.read() as unit:
             newest = await unit.ledger.recent(None, 1)
             resolutions = await check_resolutions(unit, database.now())
+            leader_work = (*await check_first_readings(unit), *await check_knowledge_uploads(unit, model.settings))
         events = newest[0].sequence if newest else 0
-        notifying = (*await notifications.state(), *await broken_parts(), *resolutions)
+        notifying = (*await notifications.state(), *await broken_parts(), *resolutions, *leader_work)
         failing = {row.name for row in notifying}
         backups = tuple(row for row in await check_backups(settings, database) if row.name not in failing)
         stored = HealthRow(name="database", state="ok", detail=describe_database_url(settings.resolved_database_url()))

@@ -206,7 +206,8 @@ class AlarmHolds:
 
     async def _create(self, alert: Alert, report: AlarmReport) -> AlarmHold:
         reported_at, suppression = get_report_time(alert), report.suppression
-        starts_at = min(reported_at, self._now)
+        # The suppression of an alarm that was found firing has been read just now, however old its state is.
+        starts_at = self._now if alert.was_already_firing else min(reported_at, self._now)
         hold = AlarmHold(
             id=f"sil-{secrets.token_hex(6)}",
             alarm=report.identity,

@@ -460,6 +460,7 @@ class AlertPlacement:
                 "began_at": incident.began_at.isoformat(),
                 "reason": reason,
                 **({"declared": True} if alert.is_declared else {}),
+                **({"was_already_firing": True} if alert.was_already_firing else {}),
             },
         )
         await self._keep(new, incident, reason, stored, (), opened=True, code=code)

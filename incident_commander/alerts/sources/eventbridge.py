@@ -16,7 +16,8 @@ from .cloudwatch import Origin, read_alarm_event
 from .endpoint import AlertEndpoint
 
 ALARM = "CloudWatch Alarm State Change"
-ALARMS = (ALARM, "CloudWatch Alarm Contributor State Change")
+CONTRIBUTOR = "CloudWatch Alarm Contributor State Change"
+ALARMS = (ALARM, CONTRIBUTOR)
 """The kinds of event that are alerts. The second kind reports on one time series of a multi-series alarm."""
 ALARM_CONFIGURATION = "CloudWatch Alarm Configuration Change"
 """The kind of event that reports the deletion of an alarm, among other changes."""

@@ -63,6 +63,8 @@ class IncidentFacts:
         began_at: The start of the incident, as `core/times.py` defines it.
         onset_known: False for a demo incident in which no fault was injected, and for a declared incident unless
             metrics show when it began. Such an incident has no time-to-detect figure.
+        was_already_firing: Whether its first alarm was firing before its queue was connected. Such an incident has no
+            time-to-detect figure either.
         alerted_at: When the first alert began to fire.
         acknowledged_at: When a person first responded.
         was_unpaged: Whether trial mode withheld a page before that, so that the time to respond means nothing.
@@ -92,6 +94,7 @@ class IncidentFacts:
     opened_at: datetime
     began_at: datetime
     onset_known: bool = True
+    was_already_firing: bool = False
     severity: str = "high"
     services: tuple[str, ...] = ()
     is_test: bool = False
@@ -161,7 +164,8 @@ class IncidentFacts:
     def detection_seconds(self) -> float | None:
         """The time from the start until detection, or None if the start is unknown or the problem had already ended."""
         is_late = self.ended_at is not None and was_over_when_detected(self.recovered_at, self.opened_at)
-        return self.seconds_until(self.opened_at) if self.onset_known and not is_late else None
+        is_measurable = self.onset_known and not self.was_already_firing and not is_late
+        return self.seconds_until(self.opened_at) if is_measurable else None
 
     @property
     def acknowledge_seconds(self) -> float | None:
@@ -283,6 +287,7 @@ def _create_facts(event: Milestone) -> IncidentFacts:
         opened_at=event.occurred_at,
         began_at=find_incident_start(alerted_at, event.occurred_at)[0],
         onset_known=not event.payload.get("declared"),
+        was_already_firing="was_already_firing" in event.payload,
         alerted_at=min(alerted_at, event.occurred_at),
         severity=str(event.payload.get("severity", "high")),
         services=(service.lower(),) if service else (),

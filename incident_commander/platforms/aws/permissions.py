@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence, Set
 
-from incident_commander.alerts.queue_messages import QUEUE_PERMISSIONS, SqsQueue
+from incident_commander.alerts.queue_messages import QUEUE_PERMISSIONS, STACK_QUEUE_NAME, SqsQueue
 from incident_commander.core.aws.permission import IamStatement, Where
 from incident_commander.core.settings import Settings
 from incident_commander.fixes.catalogue import load_catalogue
@@ -13,6 +13,17 @@ from .actions.permissions import COPIES_OPTION, build_copy_statements, build_tag
 from .actions.tagged.checks import build_simulation_statement
 from .telemetry.lookups.permissions import build_lookup_statement
 from .telemetry.permissions import READING, READING_APIS
+
+_FIRING_ALARM_ACTIONS = (
+    "cloudwatch:DescribeAlarms",
+    "cloudwatch:ListAlarmMuteRules",
+    "cloudwatch:ListTagsForResource",
+    "events:DescribeRule",
+    "events:ListRuleNamesByTarget",
+    "events:TestEventPattern",
+)
+_SUBSCRIPTION_ACTIONS = ("sns:GetSubscriptionAttributes", "sns:ListSubscriptions")
+"""These reveal the endpoints of all subscriptions, so the stack's queue, which has none, does without them."""
 
 
 def build_aws_statements(
@@ -69,5 +80,12 @@ def _queues(settings: Settings, accounts: set[str], *, theirs: bool) -> tuple[Ia
 
 
 def allow_reading_queues(arns: Sequence[str]) -> tuple[IamStatement, ...]:
-    """Return the statement for reading alerts from some queues, or nothing if there are none."""
-    return (IamStatement(sid="TakeInFromQueues", actions=QUEUE_PERMISSIONS, resources=tuple(arns)),) if arns else ()
+    """Return the statements for reading some queues and the alarms that are already firing, if there is a queue."""
+    if not arns:
+        return ()
+    has_own_queue = any(not arn.endswith(f":{STACK_QUEUE_NAME}") for arn in arns)
+    finding = _FIRING_ALARM_ACTIONS + (_SUBSCRIPTION_ACTIONS if has_own_queue else ())
+    return (
+        IamStatement(sid="TakeInFromQueues", actions=QUEUE_PERMISSIONS, resources=tuple(arns)),
+        IamStatement(sid="FindFiringAlarms", actions=finding),
+    )

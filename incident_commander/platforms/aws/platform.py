@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
@@ -13,9 +13,11 @@ from ..platform import Platform
 if TYPE_CHECKING:
     from pydantic import BaseModel
 
+    from incident_commander.alerts.alarms.already_firing import ForwardedAlarms
+    from incident_commander.alerts.queue_messages import SqsQueue
     from incident_commander.core.alert import Alert
     from incident_commander.core.aws.permission import IamStatement
-    from incident_commander.core.aws.sdk import AwsAccount
+    from incident_commander.core.aws.sdk import Aws, AwsAccount
     from incident_commander.core.base import ServiceName
     from incident_commander.core.configuration.stored import SectionDocument
     from incident_commander.core.files.sections import SectionName
@@ -200,6 +202,13 @@ class AwsPlatform(Platform):
         accounts = _load_resources(settings).accounts.items()
         acting = [(f"{name}/acting", account.for_actions) for name, account in accounts if account.acting_role]
         return [*accounts, *acting]
+
+    async def read_forwarded_alarms(
+        self, queue: SqsQueue, aws: Aws, topics: Collection[str], only: Collection[str] | None
+    ) -> ForwardedAlarms:
+        from .already_firing.forwarded_alarms import read_forwarded_alarms
+
+        return await read_forwarded_alarms(queue, aws, topics, only)
 
     def list_iam_statements(self, settings: Settings, roles: Set[str | None], account: str) -> Sequence[IamStatement]:
         from .permissions import build_aws_statements

@@ -5,7 +5,7 @@ import contextlib
 from collections.abc import AsyncIterator
 from functools import partial
 
-from incident_commander.alerts.alarms import watch
+from incident_commander.alerts.alarms import already_firing, watch
 from incident_commander.core.access.rechecks import RECHECK_SECONDS, SignOnRechecks
 from incident_commander.core.configuration import watcher
 from incident_commander.core.store import DatabaseLost, upgrade_schema
@@ -27,6 +27,7 @@ from incident_commander.oncall.duty.overrides import LOAD_SECONDS
 from incident_commander.oncall.duty.shift_record import ShiftRecorder
 from incident_commander.oncall.heartbeat import LeaderHeartbeat
 from incident_commander.oncall.trial_mode import switch
+from incident_commander.platforms.platform import get_platform
 from incident_commander.telemetry.log_parsing.helpers import use_log_processes
 from incident_commander.web.setup.self_test.service import REQUEST_SECONDS
 from incident_commander.web.setup.service import UPLOAD_SECONDS
@@ -157,11 +158,17 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         lambda: commander.reloader.loaded.settings,
     )
     storage = disk_watch.DiskWatch(commander.database, commander.notifications, commander.leadership.problems)
+    firing = already_firing.FiringAlarmFinder(
+        commander.database, intake, get_platform("aws").read_forwarded_alarms, settings.sns_topics
+    )
     jobs: list[Job] = [
         create_periodic_job(REPORT_SECONDS, commander.leadership.report),
         create_periodic_job(disk_watch.LOOK_SECONDS, storage.keep_reserve, storage.look),
         every(TIDY_SECONDS, intake.expire),
         every(watch.LOOK_SECONDS, watch.HeldAlarmWatch(commander.database, intake, environments).look),
+        create_periodic_job(
+            already_firing.LOOK_SECONDS, lambda: firing.look(dict(commander.reloader.loaded.queue_clients))
+        ),
         partial(remasking.encrypt_earlier_rows, commander.database),
         every(remasking.LOOK_SECONDS, outside_storms(partial(remasking.mask_earlier_texts, commander.database))),
         every(expiry.LOOK_SECONDS, expiry.Expiry(commander.database, intake, commander.notifications.routing).look),

@@ -180,7 +180,8 @@ def test_undoing_a_fix_that_worked_is_harm(live):
 
 @needs_ministack
 def test_the_stacks_roles_are_enforced_and_its_rule_delivers_the_alarm(live):
-    from incident_commander.platforms.aws.connecting.queue import QUEUE_NAME, build_queue_part
+    from incident_commander.alerts.queue_messages import STACK_QUEUE_NAME
+    from incident_commander.platforms.aws.connecting.queue import build_queue_part
     from incident_commander.platforms.aws.connecting.template import STACK_PLACE, StackOptions, build_stack_template
 
     parts = (build_queue_part(STACK_PLACE, ""),)
@@ -201,7 +202,9 @@ def test_the_stacks_roles_are_enforced_and_its_rule_delivers_the_alarm(live):
         assert "AccessDenied" in refusal_of(acting.update_function_configuration, **change)
         cloud.deliver_events()
         sqs = assume(reading_role, "sqs")
-        messages = sqs.receive_message(QueueUrl=f"{cloud.url}/{cloud.account}/{QUEUE_NAME}", MaxNumberOfMessages=10)
+        messages = sqs.receive_message(
+            QueueUrl=f"{cloud.url}/{cloud.account}/{STACK_QUEUE_NAME}", MaxNumberOfMessages=10
+        )
         assert "CloudWatch Alarm State Change" in [
             json.loads(one["Body"])["detail-type"] for one in messages["Messages"]
         ]

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from incident_commander.alerts.queue_messages import STACK_QUEUE_NAME
 from incident_commander.core.entries import NotSaved
 from incident_commander.platforms.aws.connecting.connector import EXTERNAL_ID
 from incident_commander.platforms.aws.connecting.instructions import STACK_NAME
-from incident_commander.platforms.aws.connecting.queue import QUEUE_NAME
 from incident_commander.web.setup.systems import SystemConnections
 from incident_commander.web.views.setup.checklist import build_setup_view
 from tests.alerts.alarms import ACCOUNT, REGION, event, message
@@ -64,7 +64,7 @@ async def test_an_earlier_stack_is_updated_and_then_each_alarm_pages_once(admin,
         steps = await systems.build_instructions("aws", OPTIONS)
         external_id = server.operations.setup.settings.find_made_key(EXTERNAL_ID).get_secret_value()
         role = await asyncio.to_thread(admin.deploy, RELEASED_TEMPLATE.read_text().replace("EXTERNAL-ID", external_id))
-        with pytest.raises(NotSaved, match=f"{QUEUE_NAME} cannot be read.*Deploy the latest template"):
+        with pytest.raises(NotSaved, match=f"{STACK_QUEUE_NAME} cannot be read.*Deploy the latest template"):
             await systems.connect("aws", OPTIONS | {"role": role})
         await systems.connect("aws", OPTIONS | {"role": role, "alarms": ""})
         alerts, account = await read_setup(server)
@@ -84,7 +84,7 @@ async def test_an_earlier_stack_is_updated_and_then_each_alarm_pages_once(admin,
             """Deliver an alarm as a topic does that the queue is subscribed to."""
             envelope = {"Type": "Notification", "TopicArn": f"arn:aws:sns:{REGION}:{ACCOUNT}:alarms", "Timestamp": at}
             body = envelope | {"MessageId": state, "Message": json.dumps(message("orders", state, at))}
-            url = admin.client("sqs").get_queue_url(QueueName=QUEUE_NAME)["QueueUrl"]
+            url = admin.client("sqs").get_queue_url(QueueName=STACK_QUEUE_NAME)["QueueUrl"]
             admin.client("sqs").send_message(QueueUrl=url, MessageBody=json.dumps(body))
 
         def list_titles():
@@ -93,12 +93,12 @@ async def test_an_earlier_stack_is_updated_and_then_each_alarm_pages_once(admin,
         assert admin.emit(event("orders", "ALARM", fired))
         send_through_sns("ALARM", fired)
         await until(lambda: any("needs you" in title for title in list_titles()))
-        await until(lambda: not admin.count_messages(QUEUE_NAME))
+        await until(lambda: not admin.count_messages(STACK_QUEUE_NAME))
         send_through_sns("OK", cleared)
-        await until(lambda: not admin.count_messages(QUEUE_NAME))
+        await until(lambda: not admin.count_messages(STACK_QUEUE_NAME))
         assert admin.emit(event("orders", "ALARM", fired))  # a second queue that was late
         assert admin.emit(event("orders", "OK", cleared))
-        await until(lambda: not admin.count_messages(QUEUE_NAME))
+        await until(lambda: not admin.count_messages(STACK_QUEUE_NAME))
         await until(lambda: "closed" in list_titles()[-1])
         async with server.database.read() as unit:
             (incident,) = await unit.incidents.recent(10)
@@ -113,6 +113,23 @@ async def test_an_earlier_stack_is_updated_and_then_each_alarm_pages_once(admin,
         assert (await read_setup(server))[0].state == "problem"
         await systems.disconnect("aws", ACCOUNT)
         assert (server.queues.list_states(), (await read_setup(server))[0].state) == ((), "done")
+
+
+async def test_an_alarm_that_is_already_firing_pages_when_its_account_is_connected(admin, tmp_path, receiver):  # noqa: F811
+    cloudwatch = admin.client("cloudwatch")
+    for name in ("orders", "TargetTracking-service/prod/cart-AlarmLow-1b437334"):
+        rule = {"ComparisonOperator": "GreaterThanThreshold", "Threshold": 1, "Period": 60, "EvaluationPeriods": 1}
+        cloudwatch.put_metric_alarm(AlarmName=name, Namespace="Shop", MetricName="Errors", Statistic="Sum", **rule)
+        cloudwatch.set_alarm_state(AlarmName=name, StateValue="ALARM", StateReason="A test")
+    async with commander(sqlite_home(tmp_path), notify_urls=[f"{receiver.webhook}/pager"]) as server:
+        systems = systems_of(server)
+        role = await asyncio.to_thread(admin.deploy, (await systems.build_instructions("aws", OPTIONS))[0].file_text)
+        await systems.connect("aws", OPTIONS | {"role": role})
+        await until(lambda: any("orders" in page["title"] for page in receiver.posted("/pager")))
+        async with server.database.read() as unit:
+            (incident,) = await unit.incidents.recent(10)
+            assert [alert.name for alert in await unit.alerts.of_incident(incident.id)] == ["orders"]
+        assert not [row for row in await server.operations.health() if row.name.startswith("firing alarms")]
 
 
 async def test_the_rules_deliver_alarms_and_changes_but_not_those_of_scaling_or_of_applications(admin):
@@ -136,4 +153,4 @@ async def test_the_rules_deliver_alarms_and_changes_but_not_those_of_scaling_or_
         change | {"detail": {"eventCategory": "Data"}},
     ]
     assert [admin.emit(sent) for sent in delivered + left_out] == [True] * len(delivered) + [False] * len(left_out)
-    assert admin.count_messages(QUEUE_NAME) == len(delivered)
+    assert admin.count_messages(STACK_QUEUE_NAME) == len(delivered)

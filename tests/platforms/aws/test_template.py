@@ -64,7 +64,8 @@ def test_every_write_of_the_acting_role_needs_the_tag_and_none_changes_tags(temp
 def test_the_reading_role_can_send_only_the_document_that_reads(template):
     writes = list(list_writes(template, "ReadingRole"))
     of_queue = {"sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:ChangeMessageVisibility"}
-    assert {action for action, _ in writes} == {"ssm:SendCommand", "iam:SimulatePrincipalPolicy", *of_queue}
+    simulations = {"iam:SimulatePrincipalPolicy", "events:TestEventPattern"}
+    assert {action for action, _ in writes} == {"ssm:SendCommand", *simulations, *of_queue}
     assert "ActOnHost" not in json.dumps(writes)
     assert "InstallProbe" not in json.dumps([writes, list_statements(template, "ActingRole")])
 

@@ -127,7 +127,8 @@ def test_every_purpose_that_is_switched_on_is_one_statement(tmp_path: Path) -> N
         "RememberInAgentCore", "RememberByAgent", "SeeModels", "ReadTelemetry", "ReadApis",
         "SeeWhatMayBeActedOn",
         "RestartEcsService", "RollbackEcsService", "RollbackSsmParameter", "RateLimitWafRule", "RedriveDeadLetterQueue",
-        "MoveMessagesBack", "PassRolesToWhatIsStarted", "TakeInFromQueues", "SignBallots", "AssumeRolesOfAccounts",
+        "MoveMessagesBack", "PassRolesToWhatIsStarted", "TakeInFromQueues", "FindFiringAlarms", "SignBallots",
+        "AssumeRolesOfAccounts",
     }  # fmt: skip
 
 
@@ -173,7 +174,7 @@ def test_another_account_has_a_policy_of_its_own(tmp_path: Path) -> None:
     pay = by_sid(everything(tmp_path, "pay"))
     assert set(pay) == {
         "ReadTelemetry", "ReadApis", "SeeWhatMayBeActedOn", "RevokeCredentialsSecret", "RestartRdsInstance",
-        "RotateSecrets", "TakeInFromQueues",
+        "RotateSecrets", "TakeInFromQueues", "FindFiringAlarms",
     }  # fmt: skip
     assert pay["RevokeCredentialsSecret"].resources == (
         f"arn:aws:secretsmanager:eu-central-1:{OTHER}:secret:payment/key-??????",

@@ -2,6 +2,7 @@
 
 import re
 
+from incident_commander.alerts.queue_messages import STACK_QUEUE_NAME
 from incident_commander.core.aws.permission import Where
 from incident_commander.core.aws.sdk import AwsAccount
 from incident_commander.core.aws.sdk.account import REGION_PATTERN, require_tag_format
@@ -10,7 +11,6 @@ from incident_commander.core.entries import NotSaved
 from incident_commander.platforms.connecting import FormAnswers
 
 from .options import select_optional_parts
-from .queue import QUEUE_NAME
 
 DEFAULT_TAG = "incident-commander=allowed"
 _ROLE = re.compile(
@@ -79,6 +79,6 @@ def parse_account(answers: FormAnswers, external_id: str) -> AwsAccount:
         external_id=external_id,
         acting_role=prefix + format_role_name(region, "Act") if answers.get("act") else None,
         tag=parse_tag(answers),
-        queue=QUEUE_NAME if answers.get("alarms") else None,
+        queue=STACK_QUEUE_NAME if answers.get("alarms") else None,
         stack_options=tuple(part.field.name for part in select_optional_parts(answers)),
     )

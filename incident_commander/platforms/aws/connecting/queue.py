@@ -2,7 +2,7 @@
 
 from contextlib import closing
 
-from incident_commander.alerts.queue_messages import DEAD_LETTER_RETENTION, MAX_RECEIVES, SqsQueue
+from incident_commander.alerts.queue_messages import DEAD_LETTER_RETENTION, MAX_RECEIVES, STACK_QUEUE_NAME, SqsQueue
 from incident_commander.alerts.sources.eventbridge import build_rule_patterns
 from incident_commander.alerts.sqs import check_queue_health
 from incident_commander.core.aws.permission import Where
@@ -14,7 +14,6 @@ from incident_commander.platforms.connecting import AwsStackPart
 from ..permissions import allow_reading_queues
 from .roles import LIMITS
 
-QUEUE_NAME = "IncidentCommander-Alerts"
 ALARMS_LABEL = "Receive alarms and changes"
 _QUEUE, _DEAD_LETTERS = "AlertQueue", "DeadLetterQueue"
 _ONLY_FROM_AWS: JsonObject = {"source": [{"prefix": "aws."}]}
@@ -31,7 +30,7 @@ def build_queue_part(where: Where, installation: str) -> AwsStackPart:
     redrive: JsonObject = {"deadLetterTargetArn": _get_arn(_DEAD_LETTERS), "maxReceiveCount": MAX_RECEIVES}
     target: JsonObject = {"Id": "queue", "Arn": _get_arn(_QUEUE), "DeadLetterConfig": {"Arn": _get_arn(_DEAD_LETTERS)}}
     resources: JsonObject = {
-        _QUEUE: _build_queue({"QueueName": QUEUE_NAME, "RedrivePolicy": redrive}),
+        _QUEUE: _build_queue({"QueueName": STACK_QUEUE_NAME, "RedrivePolicy": redrive}),
         _DEAD_LETTERS: _build_queue({"MessageRetentionPeriod": int(DEAD_LETTER_RETENTION.total_seconds())}),
     }
     for name, pattern in patterns.items():
@@ -39,7 +38,7 @@ def build_queue_part(where: Where, installation: str) -> AwsStackPart:
         resources[name] = {"Type": "AWS::Events::Rule", "Properties": rule}
     for queue in (_QUEUE, _DEAD_LETTERS):
         resources[f"{queue}Policy"] = _build_queue_policy(queue, list(patterns))
-    arn = where.fill("arn:{partition}:sqs:{region}:{account}:") + QUEUE_NAME
+    arn = where.fill("arn:{partition}:sqs:{region}:{account}:") + STACK_QUEUE_NAME
     return AwsStackPart(resources=resources, reading=allow_reading_queues([arn]))
 
 

@@ -81,6 +81,7 @@ class AlarmQuery(Pascal):
     """A metric or an expression that an alarm evaluates."""
 
     id: str = ""
+    account_id: str = ""
     expression: str = ""
     return_data: bool = True
     period: int = 0

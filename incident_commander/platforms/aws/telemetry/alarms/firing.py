@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
-from pydantic import Field
+from pydantic import AliasPath, Field
 
 from incident_commander.core.aws.arn import parse_arn
 from incident_commander.core.aws.sdk import AwsError, Pascal, Rejected
@@ -13,7 +13,7 @@ from incident_commander.core.telemetry import Gap, Incomplete, get_result_gaps
 from incident_commander.platforms.aws.resource_types import list_global_types
 
 from ..metrics.metric_identity import Dimension, MetricIdentity
-from ..place import AccountRegion
+from ..place import PAGES_SECONDS, AccountRegion
 from .definitions import AlarmQuery
 
 MAX_FIRING_ALARMS = 2000
@@ -21,6 +21,19 @@ MAX_FIRING_ALARMS = 2000
 _ALARM_TYPES = ("MetricAlarm", "CompositeAlarm")
 _NEWER_ALARM_TYPES = ("LogAlarm",)
 """The types that CloudWatch may not know in every region."""
+_ALL_PAGES_SECONDS = 300.0
+
+
+class AlarmTagPropagation(Pascal):
+    """Which of an alarm's tags its events include."""
+
+    enabled: bool = False
+    included_tag_keys: tuple[str, ...] = ()
+    excluded_tag_keys: tuple[str, ...] = ()
+
+    def includes(self, key: str) -> bool:
+        """Return whether events include the tag with this key, if they include any."""
+        return key in self.included_tag_keys if self.included_tag_keys else key not in self.excluded_tag_keys
 
 
 class FiringAlarm(Pascal):
@@ -40,6 +53,19 @@ class FiringAlarm(Pascal):
     period: int = 0
     evaluation_periods: int = 1
     datapoints_to_alarm: int = 0
+    alarm_description: str = ""
+    statistic: str = ""
+    extended_statistic: str = ""
+    evaluation_criteria: JsonObject | None = None
+    actions_enabled: bool = True
+    alarm_actions: tuple[str, ...] = ()
+    actions_suppressed_by: str = ""
+    actions_suppressor: str = ""
+    actions_suppressor_wait_period: int = 0
+    actions_suppressor_extension_period: int = 0
+    tag_propagation: AlarmTagPropagation = Field(
+        default=AlarmTagPropagation(), validation_alias=AliasPath("ActionConfiguration", "AlarmTagsPropagation")
+    )
 
     @property
     def region(self) -> str:
@@ -110,14 +136,19 @@ async def read_firing_alarms(place: AccountRegion) -> tuple[FiringAlarm, ...]:
         SourceUnavailable: The alarms cannot be read.
     """
     try:
-        answer = await _fetch_firing_alarms(place)
+        answer = await _fetch_firing_alarms(place, {"MaxItems": MAX_FIRING_ALARMS}, PAGES_SECONDS)
     except AwsError as error:
         raise SourceUnavailable(place.gap("alerts", error, "the alarms")) from error
-    alarms = (*answer.metric_alarms, *answer.composite_alarms, *answer.log_alarms)
     if not answer.next_token:
-        return alarms
+        return answer.alarms
     reason = f"{place.name}: only {MAX_FIRING_ALARMS:,} of the firing alarms were read"
-    return Incomplete(alarms, [Gap(signal="alerts", reason=reason, remedy="see the others in the CloudWatch console")])
+    gap = Gap(signal="alerts", reason=reason, remedy="see the others in the CloudWatch console")
+    return Incomplete(answer.alarms, [gap])
+
+
+async def fetch_every_firing_alarm(place: AccountRegion) -> tuple[FiringAlarm, ...]:
+    """Return the alarms that are in the state ALARM, however many there are. Raises AwsError."""
+    return (await _fetch_firing_alarms(place, {}, _ALL_PAGES_SECONDS)).alarms
 
 
 async def read_global_alarms(place: AccountRegion) -> tuple[FiringAlarm, ...]:
@@ -137,12 +168,16 @@ class _Alarms(Pascal):
     log_alarms: tuple[FiringAlarm, ...] = ()
     next_token: str = ""
 
+    @property
+    def alarms(self) -> tuple[FiringAlarm, ...]:
+        return *self.metric_alarms, *self.composite_alarms, *self.log_alarms
 
-async def _fetch_firing_alarms(place: AccountRegion) -> _Alarms:
+
+async def _fetch_firing_alarms(place: AccountRegion, limits: dict[str, int], seconds: float) -> _Alarms:
     async def of_types(*types: str) -> _Alarms:
-        pages = {"MaxItems": MAX_FIRING_ALARMS, "PageSize": 100}
+        pages = limits | {"PageSize": 100}
         asked = {"StateValue": "ALARM", "AlarmTypes": list(types), "PaginationConfig": pages}
-        return await place.read_all(_Alarms, "cloudwatch", "DescribeAlarms", asked)
+        return await place.read_all(_Alarms, "cloudwatch", "DescribeAlarms", asked, seconds)
 
     try:
         return await of_types(*_ALARM_TYPES, *_NEWER_ALARM_TYPES)
