@@ -37,7 +37,7 @@ from incident_commander.core.telemetry import Observations
 
 from .catalogue import Catalogue, OutOfBounds
 from .policy.kill_switch import describe_kill_switch_block, read_kill_switch
-from .resource_claims import ResourceBusy, claim_resources, has_claims
+from .resource_claims import ResourceBusy, has_claims, take_resources
 
 log = logging.getLogger(__name__)
 
@@ -376,7 +376,7 @@ class JournalExecutor(ABC):
                 raise ActionFailed.without_change(stopped)
             if (known := await unit.executions.begin(execution)) is None:
                 deadline = execution.begun_at + timedelta(seconds=task.longest_wait())
-                await claim_resources(unit, self._list_changed_resources(execution), key, read_at, deadline)
+                await take_resources(unit, self._list_changed_resources(execution), key, read_at, deadline)
             return execution, known
 
     async def _undone(self, action: Action, key: str) -> Execution | None:
@@ -578,7 +578,7 @@ class JournalExecutor(ABC):
             if await has_claims(unit, resources, execution.key, deadline):
                 return
         async with self._database.write() as unit:
-            await claim_resources(unit, resources, execution.key, read_at, deadline)
+            await take_resources(unit, resources, execution.key, read_at, deadline)
 
 
 def derive_idempotency_token(key: str) -> str:

@@ -28,7 +28,7 @@ class _Claim(Value):
 _CLAIMS = KeyFamily("resource claim/{}", _Claim)
 
 
-async def claim_resources(
+async def take_resources(
     unit: Unit, resources: Sequence[str], execution_key: str, read_at: datetime, deadline: datetime
 ) -> None:
     """Reserve resources for an action that is in the journal, or is added to it in this transaction.
