@@ -207,7 +207,8 @@ def list_example_writes(statement):
     for call in statement.actions:
         if not call.partition(":")[2].startswith(("Describe", "Get", "List")):
             example = resolve({"Fn::Sub": statement.resources[0]}, {})
-            yield call, example.replace("task-definition/*", "task-definition/cart:7").replace("*", "example"), context
+            resource = example.replace("task-definition/*", "task-definition/cart:7").replace("*", "example")
+            yield call, "*" if example == "*" else resource, context
 
 
 @pytest.mark.parametrize("role", ["ReadingRole", "ActingRole"])

@@ -229,7 +229,9 @@ def test_each_role_has_only_what_its_part_needs(find):
     assert actions(*find("IAM::Policy", "TaskTask")) - set(READING.actions) == {
         "sqs:ReceiveMessage", "sqs:DeleteMessage", "sqs:ChangeMessageVisibility", "apigateway:GET",
         "dynamodb:PutItem", "dynamodb:Query", "cloudwatch:PutMetricData", "s3:GetObject", "s3:PutObject",
-        "sts:AssumeRole",
+        "sts:AssumeRole", "cloudwatch:ListAlarmMuteRules", "cloudwatch:ListTagsForResource",
+        "events:ListRuleNamesByTarget", "events:TestEventPattern", "sns:GetSubscriptionAttributes",
+        "sns:ListSubscriptions",
     }  # fmt: skip
     statements = find("IAM::Policy", "TaskTask")[0]["PolicyDocument"]["Statement"]
     (assuming,) = (statement for statement in statements if "sts:AssumeRole" in statement["Action"])
