@@ -101,10 +101,13 @@ class AlertPlacement:
         if (kind := classify_control_alert(alert)) and not any(stored.incident_id for stored in known):
             stopped = await take_heartbeat(self._unit, alert, self._context.now) if kind == "heartbeat" else None
             return await self.place(stored) if (stored := stopped) else await self._record_only(alert, known)
-        new = replace(new, alert=add_backlog_wait(alert, known, self._context.now))
+        return await self._apply_status(replace(new, alert=add_backlog_wait(alert, known, self._context.now)), known)
+
+    async def _apply_status(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
+        alert = new.alert
         if alert.alarm is not None:
             return await AlarmPlacement(self._unit, self._context.now, self).take(new, alert.alarm, known)
-        return await (self.take_firing(new, known) if alert.status == "firing" else self._resolves(new.alert, known))
+        return await (self.take_firing(new, known) if alert.status == "firing" else self._resolves(alert, known))
 
     async def _take_unverified(self, new: GroupingSubject, known: Sequence[StoredAlert]) -> AlertOutcome:
         """Process an alert whose sender may only start alerts. A heartbeat would keep another alert from starting."""
