@@ -41,7 +41,7 @@ async def check_keys_copy(settings: Settings, database: Database) -> HealthRow:
     keys = "IC_SECRET_KEY" if settings.secret_key else "the keys file that `incident-commander backup` writes"
     detail = (
         "Warning: nobody has confirmed a copy of the keys. Without them, a restore loses the saved routes and "
-        f"credentials. Keep {keys} on another machine, such as in a password manager. Then confirm it on the System "
+        f"credentials. Copy {keys} to a safe place, such as a password manager. Then confirm it on the System "
         "health page, or run `incident-commander backup --confirm-keys`."
     )
     return HealthRow(name=ROW_NAME, state="off", detail=detail, link=f"{SYSTEM_PATH}#keys")

@@ -33,4 +33,5 @@ def _check_copies(settings: Settings, now: datetime) -> HealthRow:
     if now - copies[0].made_at > MAX_COPY_AGE:
         detail = f"{newest} If the server has been running since then, its log says why there is no newer one."
         return HealthRow(name=ROW_NAME, state="degraded", detail=detail)
-    return HealthRow(name=ROW_NAME, state="ok", detail=f"{newest} The data folder holds {len(copies)} in all.")
+    count = "It is the only one." if len(copies) == 1 else f"There are {len(copies)} copies."
+    return HealthRow(name=ROW_NAME, state="ok", detail=f"{newest} {count}")
