@@ -211,6 +211,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
     if settings.oidc_issuer or settings.proxy_user_header:
         rechecks = SignOnRechecks(settings, commander.permission.identity.accounts)
         jobs.append(create_periodic_job(RECHECK_SECONDS, rechecks.recheck))
+    copier = None
     if file := commander.database.file:
         copier = copying.DailyCopier(settings, commander.database, file, commander.leadership.problems)
         jobs.append(every(copying.LOOK_SECONDS, outside_storms(copier.look)))
@@ -241,8 +242,10 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
                 commander.lifecycle.engine.halt()  # at once: the next leader may not wait until the jobs have stopped
     finally:
         commander.leadership.leads = False
-        commander.leadership.problems.pop(disk_watch.PART, None)
-        commander.leadership.problems.pop(copying.ROW_NAME, None)
+        if copier is not None:
+            await copier.close()
+        for part in (disk_watch.PART, copying.ROW_NAME, copying.LOST_FILE):
+            commander.leadership.problems.pop(part, None)
         activity.wake()
         await commander.company.lead(False)
 

@@ -15,7 +15,7 @@ from incident_commander.core.configuration.stored import SavedSections, write_se
 from incident_commander.core.settings import Settings
 from incident_commander.core.store import DatabaseLost, upgrade_schema
 from incident_commander.server.composition import build_commander, open_worker
-from incident_commander.server.operating.backup import daily_copies
+from incident_commander.server.operating.backup import copying, daily_copies
 from incident_commander.server.operating.backup.daily_copies import CopyFailed, list_copies, prune_copies, write_copy
 
 from ..test_broken_parts import until
@@ -44,6 +44,16 @@ def empty_database_and_add_damaged_copy():
     Path("data/daily-copies/2999-01-01-000000-00000000.db.gz").write_bytes(gzip.compress(b"SQLite format 3\0" * 99))
 
 
+async def try_alert(serving):
+    """Return an alert's outcomes, or None if its sender must retry because a new connection found no tables."""
+    answer = await send_alert(serving)
+    return None if answer.status_code == 503 else answer.raise_for_status().json()["outcomes"]
+
+
+async def reports_lost_file(serving):
+    return "database file" in await read_health(serving)
+
+
 async def test_a_lost_database_is_replaced_by_a_copy_that_has_the_latest_revocation(command, inbox):
     async with server() as serving:
         await until(lambda: list_copies(Settings()))
@@ -67,6 +77,24 @@ async def test_a_lost_database_is_replaced_by_a_copy_that_has_the_latest_revocat
         await send(serving, "PUT", "/api/kill-switch", {"on": False, "reason": "Reviewed"})
         assert "restore" not in await read_health(serving)
     assert sum(b"lost its database" in body for body in inbox[1]) == 1
+
+
+@pytest.mark.parametrize("is_noticed_before_stop", [True, False])
+async def test_an_alert_that_is_accepted_after_the_file_was_deleted_survives_the_restart(
+    monkeypatch, is_noticed_before_stop
+):
+    if not is_noticed_before_stop:
+        monkeypatch.setattr(copying, "PAUSE_FACTOR", 10**6)
+    async with server() as serving:
+        await until(lambda: list_copies(Settings()))
+        remove_database()
+        (outcome,) = await until(lambda: try_alert(serving))
+        if is_noticed_before_stop:
+            await until(lambda: reports_lost_file(serving))
+
+    async with server() as serving:
+        assert (await send(serving, "GET", f"/api/incidents/{outcome['incident_id']}")).status_code == 200
+        assert not await reports_lost_file(serving)
 
 
 @pytest.mark.parametrize("has_tables", [False, True])
