@@ -106,6 +106,10 @@ class Authenticator:
         """
         return Operator(name, self._token.digest() or _NO_TOKEN, signed_in_at=datetime.now(UTC))
 
+    def made_at(self) -> datetime | None:
+        """Return when the server created the token, or None if it did not. Raises TokenUnusable."""
+        return self._token.made_at() if isinstance(self._token, KeptToken) else None
+
     def is_sent_by_operator(self, token: str, client: str) -> bool:
         """Return whether a sender of alerts has presented the operator token.
 

@@ -44,15 +44,16 @@ async def create_sign_in_code(database: Database, name: str) -> str:
     return code
 
 
-async def redeem_sign_in_code(database: Database, code: str) -> str:
-    """Use up a code, and return the name that it was created for.
+async def redeem_sign_in_code(database: Database, code: str, token_made_at: datetime | None) -> str:
+    """Use up a code, and return the name that it was created for. A new operator token ends all earlier links.
 
     Raises:
         Unauthenticated: The code is wrong, used or expired.
     """
     async with database.write() as unit:
         links = {link.digest: link for link in await _list_valid_links(unit)}
-        if used := links.pop(hash_token(code), None):
+        used = links.pop(hash_token(code), None)
+        if used and (token_made_at is None or token_made_at <= used.expires_at - LINK_LIFE):
             await unit.values.put(_UNUSED, _UnusedLinks(links=tuple(links.values())))
             return used.name
     raise Unauthenticated(

@@ -48,6 +48,14 @@ async def test_a_new_operator_token_ends_the_session_of_a_link(tmp_path):
             assert await name_of(browser) == ""
 
 
+async def test_a_new_operator_token_ends_the_unused_links(tmp_path):
+    async with team_in(tmp_path, operator_token=None) as team:
+        earlier = await create_sign_in_code(team.commander.database, "ana")
+        KeptToken(team.commander.settings.keys_dir).make()
+        later = await create_sign_in_code(team.commander.database, "ana")
+        assert [(await follow(team, code))[1].status_code for code in (earlier, later)] == [401, 204]
+
+
 async def test_the_command_prints_a_link_to_the_servers_port_and_only_to_a_terminal(tmp_path, processes):
     async with team_in(tmp_path) as team:
         remember_port(tmp_path, 9123)

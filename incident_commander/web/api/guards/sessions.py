@@ -146,7 +146,7 @@ def build_sessions_router(identity: Identity) -> JsonBodyRouter:
 
     @router.post("/api/session/link", status_code=204, summary="Sign in with a link from the server")
     async def by_link(request: Request, asked: SignInCode) -> Response:
-        name = await redeem_sign_in_code(identity.accounts.database, asked.code)
+        name = await redeem_sign_in_code(identity.accounts.database, asked.code, identity.operator_token.made_at())
         return await begun(request, identity.operator_token.admit(name))
 
     @router.post("/api/session/phone", status_code=204, summary="Sign in with a QR code")
