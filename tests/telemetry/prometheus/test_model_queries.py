@@ -14,6 +14,7 @@ from incident_commander.llm.investigation.tools import ToolError
 from incident_commander.llm.masking import Masks
 from incident_commander.telemetry.prometheus.alert_rules import signals
 from incident_commander.telemetry.sources import Sources, add_prometheus_source
+from tests.core.store.databases import incident
 from tests.telemetry.prometheus.past import MINUTES, Past, remembering, source_at
 
 ONSET = MINUTES * 60 - 600
@@ -40,7 +41,9 @@ async def run(server: tuple[Past, str], query: str, world: str = "shop") -> Sect
     async with source_at(url, world) as source:
         environment = add_prometheus_source(Sources(), source).live(DenyAll())
         case = SimpleNamespace(
-            alerts=(), observations=Observations(past.window, past.window.end - timedelta(minutes=10))
+            incident=incident(),
+            alerts=(),
+            observations=Observations(past.window, past.window.end - timedelta(minutes=10)),
         )
         onset = case.observations.onset_hint
         assert "query_metrics" not in [
@@ -120,7 +123,9 @@ async def test_a_query_can_begin_before_the_collected_window(server: tuple[Past,
     late = Observations(past.window.updated({"start": onset + timedelta(minutes=2)}), onset)
     async with source_at(url, "shop") as source:
         environment = add_prometheus_source(Sources(), source).live(DenyAll())
-        *_, tool = build_incident_tools(SimpleNamespace(alerts=(), observations=late), environment, onset)
+        *_, tool = build_incident_tools(
+            SimpleNamespace(incident=incident(), alerts=(), observations=late), environment, onset
+        )
         narrow, wide = [await tool.run({"query": "queue_depth", "minutes": each}) for each in (0, 15)]
     assert "no value before, 900 since" in narrow.lines[0]
     assert "3 before, 900 since" in wide.lines[0]
