@@ -99,7 +99,7 @@ class FiringAlarmFinder:
         if urls == self._urls and (self._retry_at is None or now < self._retry_at):
             return
         self._urls, self._retry_at = urls, now + RETRY_INTERVAL
-        readings = await self._keep_readings_of(urls)
+        readings = await self._prune_readings(urls)
         due = [queue for queue in clients if queue.url not in readings or readings[queue.url].postponed != ()]
         async with asyncio.TaskGroup() as group:
             for queue in due:
@@ -107,14 +107,14 @@ class FiringAlarmFinder:
         if not due:
             self._retry_at = None
 
-    async def _keep_readings_of(self, urls: set[str]) -> dict[str, _FirstReading]:
+    async def _prune_readings(self, urls: set[str]) -> dict[str, _FirstReading]:
         async with self._database.read() as unit:
             stored = await unit.values.get(_READINGS) or {}
-        kept = {url: reading for url, reading in stored.items() if url in urls}
-        if kept != stored:
+        current = {url: reading for url, reading in stored.items() if url in urls}
+        if current != stored:
             async with self._database.write() as unit:
-                await unit.values.put(_READINGS, kept)
-        return kept
+                await unit.values.put(_READINGS, current)
+        return current
 
     async def _raise_alarms(self, queue: SqsQueue, aws: Aws, earlier: _FirstReading | None) -> None:
         found = await self._read(queue, aws, self._topics, earlier.postponed if earlier else None)
